@@ -7,7 +7,9 @@ import type { Requester } from '../../compat-tests/harness/raw/connection.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import { ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
-import { messageNamed } from '../../protocol/index.ts';
+import { buildBatch, messageNamed } from '../../protocol/index.ts';
+import type { CompressionType } from '../../protocol/records/compression.ts';
+import { PRODUCE } from '../../protocol/schema/00-produce.ts';
 import { METADATA } from '../../protocol/schema/03-metadata.ts';
 import { OFFSET_FETCH } from '../../protocol/schema/09-offset-fetch.ts';
 import { FIND_COORDINATOR } from '../../protocol/schema/10-find-coordinator.ts';
@@ -18,6 +20,7 @@ import { UPDATE_FEATURES } from '../../protocol/schema/57-update-features.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { DESCRIBE_TOPIC_PARTITIONS } from '../../protocol/schema/75-describe-topic-partitions.ts';
 import { launchBroker as launchForChaos } from '../../src/cli/chaos/launch-broker.ts';
+import { queue, Reject } from '../../src/client/queue/index.ts';
 import { launchBroker } from '../../src/embedded/launch-broker.ts';
 import { NEWEST, TABLES, versionOf } from '../../src/embedded/releases/release-table.ts';
 import { type EmbeddedBroker, type EmbeddedCluster, startBroker, startCluster } from '../../src/index.ts';
@@ -50,6 +53,20 @@ async function describeConfig(target: Target, name: string) {
   const resources = [{ resourceType: ConfigResourceType.TOPIC, resourceName: 'orders', configurationKeys: [name] }];
   const { results } = await target.client.request(DESCRIBE_CONFIGS, 4, { resources });
   return results[0]!.configs[0];
+}
+
+async function produceWith(
+  client: RawClient,
+  acks: number,
+  { compression = 'none', header = 'source' }: { compression?: CompressionType; header?: string } = {},
+): Promise<number> {
+  const headers = [{ key: header, value: Buffer.from('1000') }];
+  const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('tea'), headers }], {
+    compression,
+  });
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
+  const { responses } = await client.request(PRODUCE, 9, { acks, timeoutMs: POLL_TIMEOUT_MS, topicData });
+  return responses[0]!.partitionResponses[0]!.errorCode;
 }
 
 test('the newest table is of the release that Samsa tracks', () => {
@@ -117,6 +134,86 @@ describe.each([
   });
 });
 
+describe.each([
+  ['broker', startBroker],
+  ['cluster', startCluster],
+])("a %s as Kafka 4.4 lacks Samsa's additions", (_, start) => {
+  test('a delayed message fails as on Kafka, and the other partitions are written', async () => {
+    await using samsa = await start({ kafkaVersion: '4.4', topics: { reminders: 2 } });
+    for (const reminders of [samsa.queue('reminders'), queue('reminders', { brokers: samsa.addresses })]) {
+      onTestFinished(() => reminders.close());
+      const messages = [{ partition: 0, delayMs: HOUR_MS }, { partition: 1 }];
+      await expect(reminders.send(messages)).rejects.toThrow('are a Samsa feature');
+      await expect(reminders.cancel('reminders:0:1')).rejects.toThrow('are a Samsa feature');
+    }
+    await samsa.clock.advance(HOUR_MS);
+    expect(await samsa.records('reminders')).toMatchObject([{ partition: 1 }, { partition: 1 }]);
+  });
+
+  test('a worker has no backoff', async () => {
+    await using samsa = await start({ kafkaVersion: '4.4' });
+    const worker = samsa.queue('jobs', { retryDelayMs: 500 }).process(() => {});
+    expect((await once(worker, 'error'))[0].message).toContain('does not support retry delays');
+  });
+});
+
+test("a worker with defaults is warned as on Kafka 4.4, and its dead letters lack the handler's error", async () => {
+  await using broker = await startBroker({ kafkaVersion: '4.4' });
+  const jobs = broker.queue('jobs');
+  await jobs.add('tea');
+  const worker = jobs.process(() => Promise.reject(new Reject('out of tea'))).on('failed', () => {});
+  expect((await once(worker, 'warning'))[0].message).toContain('retry delays need Samsa');
+  const [letter] = await broker.waitForRecords('dlq.jobs', 1, POLL_TIMEOUT_MS);
+  expect(Object.values(letter!.headers).join()).not.toContain('out of tea');
+});
+
+test.each(['none', 'gzip'] as const)(
+  'a delay header fails with a finding, with compression %s',
+  async (compression) => {
+    await using broker = await startBroker({ kafkaVersion: '3.7', topics: { orders: 1 } });
+    const client = await connect(broker);
+    expect(await produceWith(client, -1, { compression, header: 'samsa-delay-ms' })).toBe(ErrorCode.INVALID_RECORD);
+    expect(await produceWith(client, -1, { compression, header: 'delay-ms' })).toBe(ErrorCode.NONE);
+    expect(await findingsOf(broker)).toEqual([expect.stringContaining('Kafka 3.7 would ignore samsa-delay-ms')]);
+  },
+);
+
+test.each([
+  ['3.6', -1, ErrorCode.NOT_ENOUGH_REPLICAS],
+  ['3.6', 1, ErrorCode.NONE],
+  ['3.7', -1, ErrorCode.NONE],
+])('with a minimum ISR above the replica count, Kafka %s gives acks=%i error %i', async (kafkaVersion, acks, code) => {
+  await using broker = await startBroker({
+    kafkaVersion,
+    topics: { orders: { configs: { 'min.insync.replicas': 2 } } },
+  });
+  expect(await produceWith(await connect(broker), acks)).toBe(code);
+  expect(await broker.records('orders')).toHaveLength(code === ErrorCode.NONE ? 1 : 0);
+});
+
+test('Kafka 3 enforces message.timestamp.difference.max.ms, unless a newer config replaces it', async () => {
+  const name = 'message.timestamp.difference.max.ms';
+  const configs: object = { [name]: HOUR_MS };
+  const topics = {
+    strict: { configs },
+    lenient: { configs: { ...configs, 'message.timestamp.before.max.ms': 3 * HOUR_MS } },
+  };
+  const late = { value: 'tea', timestamp: Date.now() - 2 * HOUR_MS };
+  await using broker = await startBroker({ kafkaVersion: '3.9', topics });
+  await expect(broker.produce('strict', late)).rejects.toMatchObject({ error: 'INVALID_TIMESTAMP' });
+  await broker.produce('lenient', late);
+});
+
+test('segments below 1 MiB can be configured before Kafka 4.1', async () => {
+  const configs = { 'segment.bytes': 10_000 };
+  await using old = await startBroker({ kafkaVersion: '4.0' });
+  await old.createTopic('orders', { configs });
+  await old.produce('orders', { value: 'tea' });
+  expect(await describeConfig(old, 'segment.bytes')).toMatchObject({ value: '10000' });
+  await using newer = await startBroker({ kafkaVersion: '4.1' });
+  await expect(newer.createTopic('orders', { configs })).rejects.toMatchObject({ error: 'INVALID_CONFIG' });
+});
+
 test('a cluster as Kafka 3.6 replicates and fails over', async () => {
   await using cluster = await startCluster({ kafkaVersion: '3.6', topics: { orders: 1 } });
   await cluster.transaction((tx) => tx.send('orders', { value: 'tea' }));
@@ -152,7 +249,7 @@ test('a consumer that finds its coordinator and never uses it is told of the pro
   expect(await failedWait()).not.toContain('needs-newer-kafka');
 });
 
-test('so is a consumer that only keeps looking for its coordinator, as librdkafka does', async () => {
+test('so is a consumer that only keeps looking for its coordinator, as older librdkafka does', async () => {
   const consumerClock = new StoppedClock();
   await using broker = await launchBroker({ kafkaVersion: '3.7', consumerClock });
   const client = await connect(broker);
@@ -163,6 +260,21 @@ test('so is a consumer that only keeps looking for its coordinator, as librdkafk
   expect(await broker.findings()).toEqual([]);
   await lookUp();
   expect(await broker.findings()).toMatchObject([{ groupId: 'billing', code: 'needs-newer-kafka', status: 'note' }]);
+});
+
+test('so is a consumer that disconnects from its coordinator and falls silent, as librdkafka 2.17 does', async () => {
+  const consumerClock = new StoppedClock();
+  await using broker = await launchBroker({ kafkaVersion: '3.7', consumerClock });
+  await (await connect(broker)).request(FIND_COORDINATOR, 2, { key: 'billing' });
+  const toCoordinator = await connect(broker);
+  await toCoordinator.request(API_VERSIONS, 0, {});
+  await toCoordinator.request(METADATA, 12, { topics: [] });
+  // So far, this is a consumer that has not subscribed yet.
+  await consumerClock.advance(5000);
+  expect(await broker.findings()).toEqual([]);
+
+  toCoordinator.close();
+  await expect.poll(() => broker.findings()).toMatchObject([{ groupId: 'billing', code: 'needs-newer-kafka' }]);
 });
 
 test('timestamps in the future follow the default of the release, unless a config sets it', async () => {

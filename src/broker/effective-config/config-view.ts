@@ -40,7 +40,6 @@ import {
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import type { CleanerConfig } from '../log/compaction/log-cleaner.ts';
 import type { LogConfig } from '../log/log-config.ts';
-import { replicasByDefault } from '../metadata/control/replica-placement.ts';
 import type { ControllerConfig } from '../metadata/controller-config.ts';
 import { type Configs, type MetadataImage, storedConfigs } from '../metadata/image/image.ts';
 import {
@@ -51,6 +50,7 @@ import {
   MIN_ISR,
   type Replicas,
 } from '../metadata/min-isr.ts';
+import { adaptedDefaults } from './adapted-defaults.ts';
 import { cleanerConfig } from './component-options.ts';
 import { growingTopics, systemTopicConfigs } from './coordinator-topics.ts';
 
@@ -69,6 +69,8 @@ interface AppliedConfigs extends DynamicConfigs {
 export interface ConfigDialect {
   /** Throws `KafkaError` for a name that the release lacks. Returns the configs that are left to validate. */
   check(resourceType: number, configs: Configs): Configs;
+  /** Today's topic configs that have the effect of those in `stored` that Kafka has since removed. */
+  equivalents(stored: Configs): Configs;
   /** @param stored the resource's overrides, including those that Samsa does not know */
   describe(resourceType: number, entries: readonly ConfigEntry[], stored: Configs): ConfigEntry[];
 }
@@ -156,7 +158,8 @@ export class ConfigView {
     if (this.#logConfigs.of !== current) this.#logConfigs = { of: current, byOverrides: new WeakMap() };
     const stored = this.#configsOf(ConfigResourceType.TOPIC, topic);
     const corrections = configCorrections(current, topic, stored);
-    const overrides = corrections.size === 0 ? stored : new Map([...stored, ...corrections]);
+    const changes = [...this.#equivalents(topic), ...corrections];
+    const overrides = changes.length === 0 ? stored : new Map([...stored, ...changes]);
     const { byOverrides } = this.#logConfigs;
     // Clients cache a schema ID forever, so a power failure must not make the registry issue it again.
     const own = topic === current.schemaRegistryTopic ? new Map([['flush.messages', '1'], ...overrides]) : overrides;
@@ -164,6 +167,12 @@ export class ConfigView {
     // Like Apache Kafka, accept but ignore `remote.storage.enable` on internal topics.
     if (config.tiering === null || !staysLocal(topic)) return config;
     return logConfigFor(current, new Map([...own, [REMOTE_STORAGE_ENABLE, 'false']]), this.#derivesMinIsr());
+  }
+
+  #equivalents(topic: string): Configs {
+    const image = this.#image();
+    if (this.#dialect === undefined || image === undefined) return NO_OVERRIDES;
+    return this.#dialect.equivalents(storedConfigs(image, ConfigResourceType.TOPIC, topic));
   }
 
   /** The system topics whose stored configs would delete their contents, with the values that apply instead. */
@@ -274,7 +283,7 @@ export class ConfigView {
       case ConfigResourceType.BROKER:
         if (name === '') return describeClusterConfigs(this.#dynamic());
         this.#checkOwnId(name);
-        return this.#withReplicasByDefault(
+        return this.#withAdaptedDefaults(
           this.#described(resourceType, NO_OVERRIDES, (_, dynamic) => describeBrokerConfigs(this.#config, dynamic)),
         );
       case ConfigResourceType.BROKER_LOGGER:
@@ -311,7 +320,9 @@ export class ConfigView {
     const overrides = this.#newTopicOverrides(name, named);
     const partition = { replicas: Array.from({ length: replicationFactor }, (_, id) => id), addingReplicas: [] };
     const brokerIds = this.#image()?.brokers.keys() ?? [];
-    const entries = this.#withDerivedMinIsr(this.#describeOverrides(overrides), [partition], brokerIds);
+    const current = this.#dialect?.check(ConfigResourceType.TOPIC, overrides) ?? overrides;
+    const known = new Map([...overrides].filter(([key]) => current.has(key)));
+    const entries = this.#withDerivedMinIsr(this.#describeOverrides(known), [partition], brokerIds);
     return this.#dialect?.describe(ConfigResourceType.TOPIC, entries, overrides) ?? entries;
   }
 
@@ -323,19 +334,16 @@ export class ConfigView {
     );
   }
 
-  /**
-   * If `default.replication.factor` is not set, fills in the replication factor that a topic would get if it were
-   * created now.
-   */
-  #withReplicasByDefault(entries: ConfigEntry[]): ConfigEntry[] {
+  /** Reports the defaults that depend on the size of the cluster with the values that they have now. */
+  #withAdaptedDefaults(entries: ConfigEntry[]): ConfigEntry[] {
     const image = this.#image();
-    if (image === undefined || this.#config.original(DEFAULT_REPLICAS) !== undefined) return entries;
-    const value = String(replicasByDefault(image.brokers.values()));
-    return entries.map((entry) =>
-      entry.name === DEFAULT_REPLICAS
-        ? { ...entry, value, synonyms: entry.synonyms.map((synonym) => ({ ...synonym, value })) }
-        : entry,
-    );
+    if (image === undefined) return entries;
+    const adapted = adaptedDefaults(this.#config, image);
+    return entries.map((entry) => {
+      if (!entry.isDefault || !adapted.has(entry.name)) return entry;
+      const value = String(adapted.get(entry.name));
+      return { ...entry, value, synonyms: entry.synonyms.map((synonym) => ({ ...synonym, value })) };
+    });
   }
 
   #checkOwnId(name: string): void {

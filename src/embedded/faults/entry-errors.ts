@@ -72,7 +72,7 @@ export interface EntryError {
 
 export function failEntries(
   { handler, context, broker }: InterceptedRequest,
-  candidate: Candidate,
+  candidate: Pick<Candidate, 'api' | 'partitions'>,
   { target, error, applies }: EntryError,
 ): Around {
   const layouts = LAYOUTS[candidate.api]!;
@@ -99,7 +99,12 @@ export function failEntries(
 }
 
 /** The Fetch handler reports failures only for a whole request. */
-function failedFetch({ partitions }: Candidate, target: FaultTarget, topicId: string | undefined, error: KafkaError) {
+function failedFetch(
+  { partitions }: Pick<Candidate, 'partitions'>,
+  target: FaultTarget,
+  topicId: string | undefined,
+  error: KafkaError,
+) {
   const indexes = new Set(partitions.filter((each) => selectsPartition(target, each)).map((each) => each.partition));
   const failure = {
     errorCode: error.errorCode,

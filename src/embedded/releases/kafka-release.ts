@@ -8,6 +8,8 @@ import { INCREMENTAL_ALTER_CONFIGS } from '../../../protocol/schema/44-increment
 import { UPDATE_FEATURES } from '../../../protocol/schema/57-update-features.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../../protocol/schema/76-share-group-heartbeat.ts';
+import { SHARE_FETCH } from '../../../protocol/schema/78-share-fetch.ts';
+import { SHARE_ACKNOWLEDGE } from '../../../protocol/schema/79-share-acknowledge.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../../protocol/schema/88-streams-group-heartbeat.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
 import { type InterceptedRequest, NewerApiVersions } from '../../broker/dispatch/dispatcher.ts';
@@ -18,8 +20,10 @@ import { featuresFor } from '../../broker/handlers/shared/supported-features.ts'
 import { GROUP_VERSION, METADATA_VERSION, SHARE_VERSION, STREAMS_VERSION } from '../../broker/metadata/features.ts';
 import { isLocal } from '../../common/net/connection.ts';
 import type { Clock } from '../../common/platform/clock.ts';
+import { OWN_CLIENT_ID } from '../link.ts';
 import { ReleaseConfigs } from './release-configs.ts';
 import { addedIn, NEWEST, type ReleaseTable, tableOf, versionOf } from './release-table.ts';
+import { refuseWrites } from './release-writes.ts';
 import { type Lack, UnmetNeeds } from './unmet-needs.ts';
 
 type ApiVersions = Encodable<typeof apiVersionsResponse>;
@@ -61,7 +65,8 @@ export class KafkaRelease {
   }
 
   /** Refuses what the release would refuse. See `Interceptor`. */
-  intercept({ observed, broker, around }: InterceptedRequest): undefined {
+  intercept(intercepted: InterceptedRequest): undefined {
+    const { observed, broker, around } = intercepted;
     if (!isSamsa(observed)) {
       this.#checkVersion(observed);
       this.needs.watch(observed);
@@ -74,6 +79,12 @@ export class KafkaRelease {
     this.#checkProtocol(observed, broker.image().features);
     this.#checkFeatureLevels(observed);
     this.#noteConfigs(observed);
+
+    // The test's own helpers only provide input. Samsa's queue client is part of the application.
+    const { clientId, brokerClaim } = observed.context;
+    if (clientId === OWN_CLIENT_ID || brokerClaim !== null) return;
+    refuseWrites(intercepted, this.#table);
+    ignoreQueueTags(observed);
   }
 
   #checkVersion(observed: ObservedRequest): void {
@@ -150,6 +161,15 @@ function isSamsa(observed: ObservedRequest): boolean {
   const { session } = observed.context;
   const software = observed.is(API_VERSIONS) ? observed.request.clientSoftwareName : session.softwareName;
   return software === SOFTWARE_NAME || isLocal(observed.connection);
+}
+
+/** Kafka ignores the tagged fields with which a worker prefetches jobs, returns unused ones, and explains a failure. */
+function ignoreQueueTags(observed: ObservedRequest): void {
+  if (observed.is(SHARE_FETCH)) observed.request.prefetchRecords = 0;
+  if (!observed.is(SHARE_ACKNOWLEDGE)) return;
+  for (const { acknowledgementBatches } of observed.request.topics.flatMap(({ partitions }) => partitions)) {
+    for (const batch of acknowledgementBatches) Object.assign(batch, { isUnused: false, errorMessage: null });
+  }
 }
 
 interface ConfigChange {

@@ -66,3 +66,7 @@ export function tableOf(version: unknown): ReleaseTable {
 export function addedIn(has: (table: ReleaseTable) => boolean): string {
   return versionOf(TABLES.find(has) ?? NEWEST);
 }
+
+export function isBefore(table: ReleaseTable, version: string): boolean {
+  return TABLES.indexOf(table) < TABLES.indexOf(tableOf(version));
+}

@@ -2,10 +2,14 @@ import { CoordinatorType } from '../../../protocol/constants.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import { FIND_COORDINATOR } from '../../../protocol/schema/10-find-coordinator.ts';
+import { SASL_HANDSHAKE } from '../../../protocol/schema/17-sasl-handshake.ts';
+import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
+import { SASL_AUTHENTICATE } from '../../../protocol/schema/36-sasl-authenticate.ts';
 import { senderOf } from '../../broker/diagnostics/collectors/clients.ts';
 import { recent } from '../../broker/diagnostics/collectors/recent.ts';
 import type { UnmetNeed } from '../../broker/diagnostics/evidence.ts';
 import type { ObservedRequest } from '../../broker/dispatch/observation.ts';
+import type { Connection } from '../../common/net/connection.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 
 const MAX_ENTRIES = 500;
@@ -19,6 +23,10 @@ interface Lookups {
   readonly need: UnmetNeed;
   readonly firstMs: number;
   readonly lastMs: number;
+  /** The connection of the last request. */
+  readonly connection: Connection;
+  /** The client's connections since the first request that have done nothing but greet the broker. */
+  readonly unused: Set<Connection>;
 }
 
 /** Collects what clients have needed of a later release, for the finding `needs-newer-kafka`. */
@@ -52,6 +60,7 @@ export class UnmetNeeds {
   watch(observed: ObservedRequest): void {
     if (this.#missingProtocols.length === 0) return;
     const { clientId } = observed.context;
+    this.#watchConnection(observed);
 
     if (observed.is(FETCH)) {
       this.#clients.set(clientId, 'fetching');
@@ -66,12 +75,31 @@ export class UnmetNeeds {
     }
   }
 
+  #watchConnection(observed: ObservedRequest): void {
+    const { connection, context } = observed;
+    const isOpening = observed.is(API_VERSIONS);
+    if (!isOpening && isGreeting(observed)) return;
+
+    for (const lookups of this.#groups.values()) {
+      if (lookups === 'used' || lookups.need.client.clientId !== context.clientId) continue;
+      if (!isOpening) lookups.unused.delete(connection);
+      else if (lookups.unused.size < MAX_ENTRIES) lookups.unused.add(connection);
+    }
+  }
+
   #lookedUp(observed: ObservedRequest, groupId: string): void {
     const earlier = this.#groups.get(groupId);
     if (earlier === 'used') return;
     const lastMs = this.#clock.monotonic();
     const need = this.#needOf(observed, groupId, this.#missingProtocols, false);
-    this.#groups.set(groupId, { need, firstMs: earlier?.firstMs ?? lastMs, lastMs });
+    this.#groups.set(groupId, {
+      firstMs: lastMs,
+      unused: new Set(),
+      ...earlier,
+      need,
+      lastMs,
+      connection: observed.connection,
+    });
   }
 
   /** @param isFinal see `Evidence.isFinal` */
@@ -79,9 +107,12 @@ export class UnmetNeeds {
     const dueMs = this.#clock.monotonic() - (isFinal ? 0 : JOIN_TIMEOUT_MS);
     const suspected = [...this.#groups.values()].flatMap((lookups) => {
       if (lookups === 'used') return [];
-      const { need, firstMs, lastMs } = lookups;
-      // The Java client asks for its topics and gives up. librdkafka keeps looking for a better coordinator.
-      const hasGivenUp = this.#clients.get(need.client.clientId) === 'subscribed' && firstMs <= dueMs;
+      const { need, firstMs, lastMs, connection, unused } = lookups;
+      // The Java client asks for its topics and gives up. librdkafka disconnects from the coordinator, and in older
+      // releases keeps looking for a better one. A consumer that has not subscribed yet does none of this.
+      const hasSubscribed = this.#clients.get(need.client.clientId) === 'subscribed';
+      const hasLeftCoordinator = !connection.isClosed && [...unused].some(({ isClosed }) => isClosed);
+      const hasGivenUp = (hasSubscribed || hasLeftCoordinator) && firstMs <= dueMs;
       return hasGivenUp || lastMs - firstMs >= JOIN_TIMEOUT_MS ? [need] : [];
     });
     return [...this.#refused.values(), ...suspected];
@@ -95,4 +126,9 @@ export class UnmetNeeds {
     const client = senderOf(context.clientId, context.clientHost, context.session);
     return { client, groupId, version: this.#version, lacks, isCertain };
   }
+}
+
+function isGreeting(observed: ObservedRequest): boolean {
+  if (observed.is(METADATA)) return observed.request.topics?.length === 0;
+  return observed.is(SASL_HANDSHAKE) || observed.is(SASL_AUTHENTICATE);
 }
