@@ -30,6 +30,25 @@ def test_options_apply_to_both_fixtures_and_each_test_returns_to_the_init_file(p
     pytester.runpytest(test_file).assert_outcomes(passed=4)
 
 
+@pytest.mark.parametrize(
+    ("file", "table", "quote"),
+    [("pyproject.toml", "tool.pytest", ""), ("pyproject.toml", "tool.pytest", '"'), ("pytest.toml", "pytest", "")],
+)
+def test_numbers_in_toml_need_no_quotes(pytester, file, table, quote):
+    options = {"samsa_brokers": 1, "samsa_timeout": 30, "samsa_kafka_version": 3.7}
+    lines = [f"[{table}]", *(f"{name} = {quote}{value}{quote}" for name, value in options.items())]
+    pytester.path.joinpath(file).write_text("\n".join(lines))
+    pytester.makepyfile("""
+        import pytest
+
+        def test_state(samsa_cluster):
+            assert (len(samsa_cluster.brokers), samsa_cluster._process.timeout) == (1, 30)
+            with pytest.raises(Exception, match="Kafka 3.8 added it"):
+                samsa_cluster.create_topic("new", configs={"compression.gzip.level": 5})
+    """)
+    pytester.runpytest().assert_outcomes(passed=1)
+
+
 def test_a_failed_test_shows_the_broker_log(pytester):
     pytester.makepyfile("""
         import time

@@ -1,5 +1,6 @@
 """The pytest fixtures. Each process, including each xdist worker, starts its own brokers when a test needs them."""
 
+import tomllib
 from collections.abc import Generator, Iterator
 from contextlib import suppress
 from traceback import format_exception
@@ -45,7 +46,7 @@ def samsa_session(pytestconfig: pytest.Config) -> Iterator[Broker]:
 @pytest.fixture(scope="session")
 def samsa_cluster_session(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     """The cluster behind `samsa_cluster`, for fixtures with a wider scope. Override it to use other options."""
-    with start_cluster(int(pytestconfig.getini("samsa_brokers") or 3), **_options(pytestconfig)) as cluster:
+    with start_cluster(int(_number(pytestconfig, "samsa_brokers") or 3), **_options(pytestconfig)) as cluster:
         yield cluster
 
 
@@ -95,6 +96,19 @@ def _options(config: pytest.Config) -> dict[str, Any]:
     return {
         "configs": configs,
         "init": (config.inipath.parent if config.inipath else config.rootpath) / init if init else None,
-        "kafka_version": config.getini("samsa_kafka_version") or None,
-        "timeout": float(config.getini("samsa_timeout") or DEFAULT_TIMEOUT_S),
+        "kafka_version": _number(config, "samsa_kafka_version") or None,
+        "timeout": float(_number(config, "samsa_timeout") or DEFAULT_TIMEOUT_S),
     }
+
+
+def _number(config: pytest.Config, name: str) -> str:
+    """The text of an option that may be written with or without quotes."""
+    try:
+        return str(config.getini(name))
+    except TypeError, pytest.UsageError:
+        # pytest allows an option only one type in its native TOML tables, and a float would turn 4.10 into 4.1.
+        if config.inipath is None:
+            raise
+        document = tomllib.loads(config.inipath.read_text(encoding="utf-8"), parse_float=str)
+        table = document["tool"] if config.inipath.name == "pyproject.toml" else document
+        return str(table["pytest"][name])
