@@ -18,7 +18,8 @@ import type { PartitionReader } from '../client/consume/partition-reader.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import { withRetriesDeleted } from '../client/groups/groups.ts';
 import type { ConsumedMessage as FetchedMessage, Message } from '../client/messages.ts';
-import { type ProducedMessage, produceMessages } from '../client/produce/produced-message.ts';
+import { PARTITIONER_NAMES } from '../client/produce/partitioner.ts';
+import { type Delayed, type ProducedMessage, produceMessages } from '../client/produce/produced-message.ts';
 import type { ProduceOptions } from '../client/produce/producer.ts';
 import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/connection.ts';
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
@@ -64,7 +65,16 @@ const WAIT_INTERVAL_MS = 50;
 const REBALANCE_TIMEOUT_MS = 15_000;
 const CONSUME_OPTIONS = ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation', 'decode'];
 const STREAM_OPTIONS = ['partition', 'offset', 'isolation', 'decode', 'signal'];
-const PRODUCE_OPTIONS = ['acks', 'timeoutMs', 'compression', 'allowAutoTopicCreation', 'keySchema', 'valueSchema'];
+/** @internal */
+export const PRODUCE_OPTIONS = [
+  'acks',
+  'timeoutMs',
+  'compression',
+  'partitioner',
+  'allowAutoTopicCreation',
+  'keySchema',
+  'valueSchema',
+];
 /** Guards a failed wait against a broker that is killed while it looks for findings. */
 const EXPLAIN_TIMEOUT_MS = 5_000;
 /** Longer than a record or a transaction marker that is already on its way takes to arrive. */
@@ -72,7 +82,7 @@ const IN_FLIGHT_MS = 500;
 const TRACE_OPTIONS = ['clientId', 'topic', 'groupId', 'api', 'skipsIdle', 'after'];
 const WAIT_OPTIONS = ['timeout', 'interval'];
 
-/** Makes a read return `DecodedMessage`s, whose keys and values were decoded with their schemas. */
+/** Decodes keys and values with their schemas. */
 type Decoding = { readonly decode: true };
 type MaybeDecoding = { readonly decode?: boolean };
 
@@ -81,11 +91,11 @@ type MaybeDecoding = { readonly decode?: boolean };
  * @example await broker.consume('orders', { partition: 1, offset: 10, maxMessages: 5 });
  */
 export interface ConsumeOptions {
-  /** The partition to read. Default: 0. */
+  /** Default: 0. */
   readonly partition?: number;
-  /** The offset to start reading at. Default: `earliest`. */
+  /** Default: `earliest`. */
   readonly offset?: StartOffset;
-  /** The maximum number of messages to return. Default: 500. */
+  /** Default: 500. */
   readonly maxMessages?: number;
   /** How long to wait for the first message. Default: 0. */
   readonly maxWaitMs?: number;
@@ -104,23 +114,15 @@ export type EmbeddedQueueOptions = QueueOptions & Pick<ConnectionOptions, 'clien
  * @example await broker.waitForRecords('orders', 3, { timeout: 10_000 });
  */
 export interface WaitOptions {
-  /**
-   * How long to wait, in milliseconds. Defaults to the broker's or cluster's `waitTimeoutMs`, which is initially 4,000.
-   */
+  /** In milliseconds. Default: `waitTimeoutMs`, which is initially 4,000. */
   readonly timeout?: number;
-  /**
-   * How often to check the condition, in milliseconds. It is also checked whenever the broker's state changes. Default:
-   * 50.
-   */
+  /** Milliseconds between checks. Each change of the broker's state also causes one. Default: 50. */
   readonly interval?: number;
 }
 
 /** Test helpers to produce, consume and wait on an embedded broker or cluster. */
 export abstract class EmbeddedClient {
-  /**
-   * The default timeout, in milliseconds, of `waitFor` and all other methods that wait. Resetting the broker does not
-   * change it.
-   */
+  /** The default timeout of all methods that wait. A reset does not change it. */
   waitTimeoutMs: number = WAIT_TIMEOUT_MS;
   abstract readonly faults: FaultInjector;
   abstract readonly addresses: string[];
@@ -183,10 +185,10 @@ export abstract class EmbeddedClient {
   }
 
   /**
-   * Produces one or more messages and resolves once they are written. Rejects with a `KafkaError` if any message fails,
-   * in which case earlier messages may have been written. See `client.produce` for per-message results. If a schema is
-   * given, pass the key or value as plain data; it is encoded with that schema in Confluent's wire format.
+   * Resolves once the messages are written. Rejects with a `KafkaError` if any fails, although others may be written:
+   * `client.produce` has a result for each. With a schema, pass the key or value as plain data.
    */
+  produce(topic: string, message: Message & Delayed, options?: ProduceOptions): Promise<Required<ProducedMessage>>;
   produce(topic: string, message: Message, options?: ProduceOptions & SchemaOptions): Promise<ProducedMessage>;
   produce(
     topic: string,
@@ -205,6 +207,9 @@ export abstract class EmbeddedClient {
     options: ProduceOptions & SchemaOptions = {},
   ): Promise<ProducedMessage | ProducedMessage[]> {
     rejectUnknown('produce', options, PRODUCE_OPTIONS);
+    if (options.partitioner !== undefined && !PARTITIONER_NAMES.includes(options.partitioner)) {
+      throw new TypeError(`partitioner must be one of ${PARTITIONER_NAMES.join(', ')}, not ${options.partitioner}`);
+    }
     // The cast is safe because keys and values without a schema are validated when they are converted to records.
     return produceMessages(given as Message | readonly Message[], async (messages) => {
       if ((options.keySchema ?? options.valueSchema) === undefined) {
@@ -217,9 +222,8 @@ export abstract class EmbeddedClient {
   }
 
   /**
-   * Runs `work` in a transaction and commits when it resolves, making all messages visible atomically. If `work`
-   * rejects or a message cannot be written, the transaction is aborted and the call rejects with that error. A
-   * transaction that stays open for more than a minute is aborted.
+   * Runs `work` in a transaction, and commits when it resolves. Aborts and rejects if `work` rejects or a message cannot
+   * be written. A transaction is also aborted after a minute.
    */
   async transaction<T>(work: (tx: Transaction) => T | Promise<T>): Promise<T> {
     return this.#transactions.run(this.openLink().cluster, (transaction) => work(new EmbeddedTransaction(transaction)));
@@ -282,10 +286,7 @@ export abstract class EmbeddedClient {
     return queue;
   }
 
-  /**
-   * Returns all committed messages of a topic, ordered by partition. Returns an empty array if the topic does not
-   * exist.
-   */
+  /** All committed messages of a topic, ordered by partition. Empty if the topic does not exist. */
   records(topic: string, options: Decoding): Promise<DecodedMessage[]>;
   records(topic: string): Promise<ConsumedMessage[]>;
   async records(topic: string, options: MaybeDecoding = {}): Promise<DecodedMessage[]> {
@@ -302,10 +303,7 @@ export abstract class EmbeddedClient {
     return (await readToEnd(reader)).sort((a, b) => a.partition - b.partition);
   }
 
-  /**
-   * Like `records`, but waits for at least `count` messages. After the `waitFor` timeout, rejects with an error that
-   * includes the actual count.
-   */
+  /** Like `records`, but waits for at least `count` messages. On timeout, the error has the actual count. */
   waitForRecords(topic: string, count: number, options: WaitOptions & Decoding): Promise<DecodedMessage[]>;
   waitForRecords(topic: string, count?: number, options?: number | WaitOptions): Promise<ConsumedMessage[]>;
   async waitForRecords(

@@ -2,8 +2,8 @@ import type { Message } from '../client/messages.ts';
 import type { SchemaChoice } from '../services/schema-registry/wire.ts';
 
 /**
- * Selects the schema used to encode keys or values. The subject defaults to `<topic>-key` or `<topic>-value`. If
- * `schema` is given, it is first registered under that subject.
+ * Encodes keys or values in Confluent's wire format. The subject defaults to `<topic>-key` or `<topic>-value`. A given
+ * `schema` is first registered under it.
  */
 interface ProduceSchema extends SchemaChoice {
   readonly schema?: string | object;

@@ -20,10 +20,8 @@ export interface Transaction {
   send(topic: string, message: Message): Promise<ProducedMessage>;
   send(topic: string, messages: readonly Message[]): Promise<ProducedMessage[]>;
   /**
-   * Commits a group's offsets atomically with the messages. `offset` is the next offset to read: the last consumed
-   * offset plus one.
-   * @param member the consumer that read the messages. If its partitions have since been reassigned to another member,
-   * the call rejects and the transaction is aborted.
+   * Commits a group's offsets atomically with the messages. `offset` is the last consumed offset plus one.
+   * @param member the consumer that read the messages. If it has lost its partitions, the transaction is aborted.
    */
   commitOffsets(groupId: string, offsets: readonly OffsetToCommit[], member?: Committer): Promise<void>;
 }

@@ -83,6 +83,8 @@ test.concurrent('the test of examples/python passes', async () => {
 test.concurrent('killing pytest with SIGKILL leaves no broker running', () => killRunner(project('killed'), 0));
 
 fullTest("the plugin's options take effect", () => ownTests(project('plugin'), 'test_plugin.py'));
+fullTest('schemas work', () => ownTests(project('schemas'), 'test_schemas.py'));
+fullTest('the options of produce work', () => ownTests(project('produce'), 'test_produce_options.py', 'default'));
 fullTest('failed waits name the mistake', () => ownTests(project('findings'), 'test_findings.py', 'default'));
 fullTest('consumers of three client libraries stay connected across resets', () =>
   ownTests(project('running'), 'test_running_application.py', 'default'),

@@ -8,7 +8,7 @@ import type { JsonHeaders, JsonValue } from '../../services/records/json/json-va
 import { toJsonMessage, toMessage } from '../../services/records/messages/messages.ts';
 import type { Fields } from './fields.ts';
 
-export const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp'];
+export const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'delayMs', 'at'];
 
 export function readRecord(record: Fields): Message {
   const bytes = (name: string): JsonValue => {
@@ -20,7 +20,15 @@ export function readRecord(record: Fields): Message {
     return isJsonHeaders(value) ? value : record.reject(name, 'an object of values, or a list of {"key", "value"}');
   };
   const integer = (name: string): number => record.integer(name);
-  const json = record.optional({ key: bytes, value: bytes, headers, partition: integer, timestamp: integer });
+  const json = record.optional({
+    key: bytes,
+    value: bytes,
+    headers,
+    partition: integer,
+    timestamp: integer,
+    delayMs: integer,
+    at: integer,
+  });
   return toMessage(json, record.nameOf(''));
 }
 

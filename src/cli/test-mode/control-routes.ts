@@ -8,11 +8,12 @@ import { fromJson, type Json, toJson } from '../../../protocol/json.ts';
 import type { FindingCode } from '../../../protocol/samsa/diagnostics.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 import { apiName } from '../../broker/dispatch/request-stats.ts';
+import { PARTITIONER_NAMES } from '../../client/produce/partitioner.ts';
 import { didYouMean } from '../../common/text/closest-name.ts';
 import type { ClusterBroker } from '../../embedded/cluster/cluster-node.ts';
 import type { EmbeddedCluster } from '../../embedded/cluster/embedded-cluster.ts';
 import type { EmbeddedBroker } from '../../embedded/embedded-broker.ts';
-import type { WaitOptions } from '../../embedded/embedded-client.ts';
+import { PRODUCE_OPTIONS, type WaitOptions } from '../../embedded/embedded-client.ts';
 import type { InjectedFault } from '../../embedded/faults/active-fault.ts';
 import type { Fault } from '../../embedded/faults/fault.ts';
 import { RECORD_FIELDS, readRecord, readSchema, recordsResponse } from './control-records.ts';
@@ -272,10 +273,14 @@ function configsOf(configs: Fields): Record<string, string> {
 
 function recordRoutes(target: Target): Route[] {
   return [
-    route('POST /topics/{topic}/records', ['records', 'compression', 'keySchema', 'valueSchema'], async (request) => {
+    route('POST /topics/{topic}/records', ['records', ...PRODUCE_OPTIONS], async (request) => {
       if (!request.has('records')) request.reject('records', 'a list');
       const messages = request.list('records', RECORD_FIELDS).map(readRecord);
       const options = request.optional({
+        acks: (name) => request.oneOf(name, [-1, 1]),
+        timeoutMs: (name) => request.integer(name),
+        allowAutoTopicCreation: (name) => request.boolean(name),
+        partitioner: (name) => request.oneOf(name, PARTITIONER_NAMES),
         compression: (name) => request.oneOf(name, COMPRESSIONS),
         keySchema: (name) => readSchema(request, name),
         valueSchema: (name) => readSchema(request, name),

@@ -14,13 +14,15 @@ const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'de
  */
 export interface ProducedMessage {
   readonly partition: number;
-  /** The message's offset, or −1 for a delayed message, which is not assigned an offset until it is delivered. */
+  /** −1 for a delayed message, which gets its offset when it is delivered. */
   readonly offset: number;
   /** Milliseconds since the epoch. */
   readonly timestamp: number;
-  /** The ID of a delayed message, which can be passed to `cancel`. Messages that are not delayed have no ID. */
+  /** Only a delayed message has one. Pass it to `cancel`. */
   readonly id?: string;
 }
+
+export type Delayed = { delayMs: number | bigint } | { at: number | bigint | Date };
 
 /**
  * Produces one or more messages with `send`, and returns one result per message. Rejects with the first failed

@@ -35,6 +35,8 @@ export interface ProduceOptions {
   readonly timeoutMs?: number;
   /** The compression codec. Default: no compression. */
   readonly compression?: CompressionType;
+  /** Default: Java's. */
+  readonly partitioner?: PartitionerName | undefined;
   /** Whether to create a missing topic if `auto.create.topics.enable` allows it. Default: true. */
   readonly allowAutoTopicCreation?: boolean;
   /** Whether to still write the rest of a batch if the broker rejects one message as invalid. Default: false. */
@@ -42,8 +44,6 @@ export interface ProduceOptions {
 }
 
 export interface DeliveryOptions extends ProduceOptions {
-  /** Default: the Java client's partitioner. */
-  readonly partitioner?: PartitionerName | undefined;
   /** Whether a failed message holds back the later ones for its partition. See `Delivery`. Default: false. */
   readonly ordered?: boolean | undefined;
   /** A producer epoch for each partition that serves only this delivery, which any process can then safely repeat. */

@@ -5,7 +5,7 @@ from ._diagnostics import Client, Finding, FindingAction, SuggestedCommand, Trac
 from ._errors import SamsaAssertionError, SamsaError, SamsaTimeoutError
 from ._faults import Fault, Faults
 from ._process import find_executable
-from ._records import NewRecord, Record, RecordMetadata
+from ._records import NewRecord, Record, RecordMetadata, Schema
 
 __all__ = [
     "Broker",
@@ -25,6 +25,7 @@ __all__ = [
     "SamsaAssertionError",
     "SamsaError",
     "SamsaTimeoutError",
+    "Schema",
     "SuggestedCommand",
     "TracedRequest",
     "Transaction",

@@ -6,19 +6,44 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any, Literal, Self
+from typing import Any, Literal, Self, TypedDict, Unpack
 
 from ._diagnostics import Client, Finding, TracedRequest, decode, decode_finding
 from ._errors import SamsaAssertionError, SamsaError, SamsaTimeoutError
 from ._faults import Faults
 from ._process import Duration, Process, milliseconds
-from ._records import Data, Headers, NewRecord, Record, RecordMetadata, decode_metadata, decode_records, encode_record
+from ._records import (
+    Compression,
+    Data,
+    Headers,
+    NewRecord,
+    Partitioner,
+    Record,
+    RecordMetadata,
+    Schema,
+    decode_metadata,
+    decode_records,
+    encode_record,
+    encode_schema,
+)
 
 Configs = Mapping[str, str | int | float | bool]
 Offsets = dict[tuple[str, int], int]
 """Offsets by topic and partition."""
 
 DEFAULT_TIMEOUT_S = 10.0
+
+
+class ProduceOptions(TypedDict, total=False):
+    """The options of `Broker.produce_many`."""
+
+    key_schema: Schema | None
+    value_schema: Schema | None
+    partitioner: Partitioner
+    compression: Compression
+    acks: Literal[-1, 1]
+    allow_auto_topic_creation: bool
+    timeout: Duration | None
 
 
 def start_broker(
@@ -134,8 +159,11 @@ class Transaction:
         headers: Headers = (),
         partition: int | None = None,
         timestamp: int | None = None,
+        delay: Duration | None = None,
+        at: datetime | None = None,
     ) -> None:
-        self._records.append({"topic": topic, **encode_record(NewRecord(value, key, headers, partition, timestamp))})
+        record = NewRecord(value, key, headers, partition, timestamp, delay, at)
+        self._records.append({"topic": topic, **encode_record(record)})
 
     def commit_offset(self, group: str, topic: str, partition: int, offset: int) -> None:
         """Adds a group offset to commit: the offset of the next record that the group should read."""
@@ -229,20 +257,51 @@ class Broker:
         headers: Headers = (),
         partition: int | None = None,
         timestamp: int | None = None,
+        delay: Duration | None = None,
+        at: datetime | None = None,
+        **options: Unpack[ProduceOptions],
     ) -> RecordMetadata:
-        """Writes a record. Text is encoded as UTF-8, a dict or list as JSON, and a value of None is a tombstone."""
-        return self.produce_many(topic, [NewRecord(value, key, headers, partition, timestamp)])[0]
+        """Writes a record. Text is encoded as UTF-8, a dict or list as JSON, and a value of None is a tombstone.
+
+        Keys are placed as by kafka-python and Java. To match confluent-kafka, pass `partitioner="consistent_random"`.
+        See `produce_many` for the options.
+        """
+        record = NewRecord(value, key, headers, partition, timestamp, delay, at)
+        return self.produce_many(topic, [record], **options)[0]
 
     def produce_many(
         self,
         topic: str,
         records: Iterable[NewRecord | Data],
         *,
-        compression: Literal["none", "gzip", "snappy", "lz4", "zstd"] = "none",
+        key_schema: Schema | None = None,
+        value_schema: Schema | None = None,
+        partitioner: Partitioner = "murmur2_random",
+        compression: Compression = "none",
+        acks: Literal[-1, 1] = -1,
+        allow_auto_topic_creation: bool = True,
+        timeout: Duration | None = None,
     ) -> list[RecordMetadata]:
-        """Writes several records, each given as a `NewRecord` or only as its value."""
-        encoded = [encode_record(each if isinstance(each, NewRecord) else NewRecord(each)) for each in records]
-        return decode_metadata(self._call("POST", "topics", topic, "records", records=encoded, compression=compression))
+        """Writes several records, each given as a `NewRecord` or only as its value.
+
+        Args:
+            key_schema: Encodes each key, which is given as plain data, with this schema.
+            value_schema: The same for each value.
+            partitioner: The default places keys as kafka-python does, and `consistent_random` as confluent-kafka does.
+            timeout: How long the leader waits for its followers.
+        """
+        given = (each if isinstance(each, NewRecord) else NewRecord(each) for each in records)
+        fields = {
+            "records": [encode_record(each, key_schema, value_schema) for each in given],
+            "keySchema": encode_schema(key_schema),
+            "valueSchema": encode_schema(value_schema),
+            "partitioner": partitioner,
+            "compression": compression,
+            "acks": acks,
+            "allowAutoTopicCreation": allow_auto_topic_creation,
+            "timeoutMs": None if timeout is None else milliseconds(timeout),
+        }
+        return decode_metadata(self._call("POST", "topics", topic, "records", **fields))
 
     @contextmanager
     def transaction(self, *, abort: bool = False) -> Iterator[Transaction]:

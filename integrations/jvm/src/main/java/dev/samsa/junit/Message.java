@@ -2,6 +2,7 @@ package dev.samsa.junit;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -65,6 +66,16 @@ public final class Message {
   /** Sets the timestamp. The default is the broker's time. */
   public Message timestamp(Instant timestamp) {
     return with("timestamp", timestamp.toEpochMilli());
+  }
+
+  /** Delivers the message after this time on the broker's clock. Its offset is reported as -1. */
+  public Message delay(Duration delay) {
+    return with("delayMs", delay.toMillis());
+  }
+
+  /** Delivers the message at this time. Its offset is reported as -1. */
+  public Message deliverAt(Instant time) {
+    return with("at", time.toEpochMilli());
   }
 
   private Message with(String name, Object value) {

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -162,7 +163,12 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
 
   /** Produces a record, and creates the topic if needed. */
   public Produced produce(Message message) {
-    return produce(List.of(message), "none").get(0);
+    return produce(message, new ProduceOptions());
+  }
+
+  /** Produces a record with a schema or other options. */
+  public Produced produce(Message message, ProduceOptions options) {
+    return produce(List.of(message), options).getFirst();
   }
 
   /**
@@ -171,11 +177,17 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
    * @param compression {@code none}, {@code gzip}, {@code snappy}, {@code lz4} or {@code zstd}
    */
   public List<Produced> produce(List<Message> messages, String compression) {
+    return produce(messages, new ProduceOptions().compression(compression));
+  }
+
+  /** Produces records to one topic in a single request. */
+  public List<Produced> produce(List<Message> messages, ProduceOptions options) {
     var topics = messages.stream().map(message -> message.topic).distinct().toList();
     if (topics.size() != 1) throw new IllegalArgumentException("expected messages for one topic, found " + topics);
     var records = messages.stream().map(message -> message.fields).toList();
-    return process.post(pathOf(topics.get(0)) + "/records", "records", records, "compression", compression)
-        .list("records", Produced::of);
+    var body = new ArrayList<Object>(List.of("records", records));
+    options.fields.forEach((name, value) -> body.addAll(Arrays.asList(name, value)));
+    return process.post(pathOf(topics.getFirst()) + "/records", body.toArray()).list("records", Produced::of);
   }
 
   /** Begins a transaction, which writes records and offsets atomically. */
