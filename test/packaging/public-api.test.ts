@@ -1,6 +1,6 @@
 /** Checks the type declarations that the package publishes (ADR 0081). */
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -37,6 +37,17 @@ const EXAMPLE_GLOBALS = `
   declare const emails: import('samsa-kafka/queue').Queue<{ to: string }>;
   declare const metadataRequest: import('samsa-kafka/protocol').Message;
   declare const bytes: Buffer;`;
+
+/** What the fragments of a page take from its earlier samples, or from the reader's own code. */
+const SAMPLE_GLOBALS = `
+  declare const broker: import('samsa-kafka').EmbeddedBroker;
+  declare const kafka: import('kafkajs').Kafka;
+  declare const producer: import('kafkajs').Producer;
+  declare const consumer: import('kafkajs').Consumer;
+  declare const invoice: import('kafkajs').Message;
+  declare const next: import('kafkajs').TopicPartitionOffset;
+  declare var samsa: { close(): Promise<void> };
+  declare const KafkaContainer: any;`;
 
 const node = (...args: string[]) => promisify(execFile)(process.execPath, args, { cwd: root });
 const read = (path: string): string => readFileSync(path, 'utf8');
@@ -105,17 +116,29 @@ describe.each(Object.entries(EXPORTS))('%s', (entry, list) => {
   });
 });
 
-test('all examples type-check against the published declarations', async () => {
-  // Write the examples to a directory inside the package, so that their imports resolve to this package.
+/** Runs a strict compiler on some files, and resolves with its errors. */
+async function typeErrors(files: Readonly<Record<string, string>>, options: object = {}): Promise<string> {
+  // Write the files to a directory inside the package, so that their imports resolve to this package.
   mkdirSync(join(root, '.cache'), { recursive: true });
   const project = mkdtempSync(join(root, '.cache', 'examples-'));
   onTestFinished(() => rmSync(project, { recursive: true }));
-  for (const [entry, list] of Object.entries(EXPORTS)) {
+  for (const [name, source] of Object.entries(files)) writeFileSync(join(project, name), source);
+
+  const strict = { strict: true, noEmit: true, module: 'nodenext', lib: ['esnext'], types: ['node'] };
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions: { ...strict, ...options } }));
+  return node('node_modules/typescript/bin/tsc', '-p', project).then(
+    () => '',
+    (failure) => failure.stdout || failure.message,
+  );
+}
+
+test('all examples type-check against the published declarations', async () => {
+  const files = Object.entries(EXPORTS).map(([entry, list]) => {
     const names = list.split(/\s+/);
     const examples = names.map((name) => `{ // ${name}\n${docOf(fileOf(entry), name).split(/@example\s/)[1]}\n}`);
     const source = [`import { ${names.join(', ')} } from '${entry}';`, ...examples].join('\n');
-    writeFileSync(join(project, `${entry.replace('/', '-')}.mts`), source);
-  }
+    return [`${entry.replace('/', '-')}.mts`, source];
+  });
   // The build rewrites the unions of config keys.
   const withKeys = (keys: readonly string[]) => JSON.stringify(Object.fromEntries(keys.map((key) => [key, 1])));
   const configs = `import type { InitState } from 'samsa-kafka';
@@ -123,13 +146,31 @@ test('all examples type-check against the published declarations', async () => {
     ({ topics: [{ name: 't', configs: ${withKeys(IMPLEMENTED_TOPIC_KEYS)} }] }) satisfies InitState;
     // @ts-expect-error
     ({ configs: { 'log.cleaner.dirs': 1 } }) satisfies InitState;`;
-  writeFileSync(join(project, 'configs.mts'), configs);
-  writeFileSync(join(project, 'globals.d.ts'), EXAMPLE_GLOBALS);
-  const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', lib: ['esnext'], types: ['node'] };
-  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
-  const errors = await node('node_modules/typescript/bin/tsc', '-p', project).then(
-    () => '',
-    (failure) => failure.stdout || failure.message,
-  );
-  expect(errors).toBe('');
+  const others = { 'configs.mts': configs, 'globals.d.ts': EXAMPLE_GLOBALS };
+  expect(await typeErrors({ ...Object.fromEntries(files), ...others })).toBe('');
+});
+
+test("the manual's samples type-check against the published declarations", async () => {
+  const files: Record<string, string> = { 'globals.d.ts': SAMPLE_GLOBALS };
+  for (const page of globSync(['README.md', 'docs/*.md', 'docs/{getting-started,guides,reference,concepts}/**/*.md'], {
+    cwd: root,
+  })) {
+    const text = read(join(root, page));
+    for (const { 1: language, 2: code = '', index } of text.matchAll(/^```([jt]s)\n(.*?)^```$/gms)) {
+      // Keep the line numbers of the page.
+      const source = '\n'.repeat(text.slice(0, index).split('\n').length) + code;
+      const isCommonJs = /^\/\/ \S+\.c?js\n/.test(code);
+      files[`${page.replaceAll(/[\\/]/g, '-')}-${index}.${isCommonJs ? 'c' : 'm'}${language}`] = source;
+    }
+  }
+  expect(Object.keys(files).length).toBeGreaterThan(30);
+  // JavaScript has no annotations, so its parameters are `any`.
+  const options = {
+    checkJs: true,
+    noImplicitAny: false,
+    skipLibCheck: true,
+    lib: ['esnext', 'dom'],
+    types: ['node', 'vitest/globals'],
+  };
+  expect(await typeErrors(files, options)).toBe('');
 });

@@ -3,7 +3,7 @@ import { nextIteration, waitAtMost } from '../../common/async/sleep.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
 import type { Message } from '../messages.ts';
-import { type ProducedMessage, produceMessages } from '../produce/produced-message.ts';
+import { type Delayed, type ProducedMessage, produceMessages } from '../produce/produced-message.ts';
 import { Sender } from '../produce/sender.ts';
 import { cancelScheduled } from '../samsa/scheduling.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../share/dead-letters.ts';
@@ -97,6 +97,8 @@ export class Queue<T = unknown> implements AsyncDisposable {
   }
 
   /** Sends a value as JSON. See `send`. */
+  add(value: T, options: AddOptions & Delayed): Promise<Required<ProducedMessage>>;
+  add(value: T, options?: AddOptions): Promise<ProducedMessage>;
   async add(value: T, options: AddOptions = {}): Promise<ProducedMessage> {
     rejectUnknown('add', options, ['topic', 'key', 'headers', 'delayMs', 'at']);
     const { topic, ...message } = options;
@@ -110,6 +112,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
    * idempotent. Rejects with a `KafkaError` if any message fails; the rest may still be written. The connection stays
    * open until `close`.
    */
+  send(message: Message & Delayed, options?: SendOptions): Promise<Required<ProducedMessage>>;
   send(message: Message, options?: SendOptions): Promise<ProducedMessage>;
   send(messages: readonly Message[], options?: SendOptions): Promise<ProducedMessage[]>;
   async send(
