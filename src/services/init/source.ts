@@ -40,6 +40,10 @@ export async function fileSource(file: string): Promise<Source> {
   // Disable `prettyErrors`, which would quote the surrounding lines in error messages and could reveal passwords.
   const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true });
   const [problem] = [...document.errors, ...document.warnings];
+  if (problem?.code === 'MULTIPLE_DOCS') {
+    const fix = 'Remove this "---", and merge the lists under each key, such as topics';
+    throw new InitError(`${at(problem.pos[0])}: an init file must be a single YAML document. ${fix}`);
+  }
   if (problem !== undefined) throw new InitError(`${at(problem.pos[0])}: ${withoutSource(problem.message)}`);
 
   visit(document, {

@@ -387,6 +387,7 @@ describe('errors report their location in the declared state', () => {
     ['topics:\n  - name: a\n    partitons: 3', ':3:5: topics[0] has no property "partitons"; did you mean partitions?'],
     ['{"topics": [\n{"name": "a", "partitions": 0}]}', ':2:15: topics[0].partitions must be >= 1, not 0'],
     ['topics:\n  - name: a\n  - name: a', ':3:5: topics[1]: a is declared twice'],
+    ['---\ntopics: []\n---\nusers: []', ':3:1: an init file must be a single YAML document. Remove this "---"'],
     ['topics: []\ntopics: []', ':2:1: Map keys must be unique'],
     [
       'topics:\n  - name: a\n    configs:\n      retention.m: 1',
