@@ -538,7 +538,8 @@ function addConsumeCommands(program: Command, run: Run): void {
     .argument('<topic...>')
     .option(
       '-o, --offset <where>',
-      'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or a relative time such as 5m',
+      'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or a relative time such as 5m; also e@TIME to stop before that time',
+      collect,
     )
     .addOption(
       new Option('--from-beginning', 'the same as --offset earliest, which is the default').conflicts('offset'),
@@ -591,6 +592,7 @@ function withMessageOptions(command: Command): Command {
       "kcat's tokens: %s value, %k key, %t topic, %p partition, %o offset, %T time, %h headers",
       '%s\\n',
     )
+    .option('-Z, --null-keys', 'print a missing key as NULL, like a missing value')
     .option('--search <terms>', 'print only messages that match, as in the console: words, field:value, /regex/')
     .option('--values <as>', 'how --json prints values: text, json or base64', choice('text', 'json', 'base64'), 'text')
     .option('--decode', 'print keys and values that have a schema as JSON (default, except with --json)')

@@ -7,6 +7,7 @@ import { UNFINISHED_RESTORE_ADVICE } from '../../admin/mirror/mirror-status.ts';
 import { listMirrorTopics } from '../../admin/mirror/mirror-topics.ts';
 import { isTransientFailure } from '../../client/cluster.ts';
 import { Fetcher } from '../../client/consume/fetch.ts';
+import { type OffsetSpec, parseTime } from '../../client/consume/offset-spec.ts';
 import type { Isolation } from '../../client/consume/offsets.ts';
 import { PartitionReader, type ReadBatch } from '../../client/consume/partition-reader.ts';
 import { MissingPartitionError } from '../../client/consume/start.ts';
@@ -24,11 +25,13 @@ import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
 export interface ConsumeFlags extends ClientFlags, PlainSchemaFlags {
-  readonly offset?: string;
+  /** Where to start, and as in kcat also `e@TIME`, where to stop. */
+  readonly offset?: readonly string[];
   readonly partition?: readonly number[];
   readonly count?: number;
   readonly exitAtEnd?: boolean;
   readonly format?: string;
+  readonly nullKeys?: boolean;
   readonly values?: ValueFormat;
   /**
    * Whether to decode keys and values that were encoded with a schema. Defaults to true, except with `--json`, so that
@@ -57,8 +60,8 @@ interface Export {
 }
 
 /**
- * Prints messages until it reaches the end of the partitions (`--exit-at-end`), has printed `--count` messages, or is
- * interrupted. Resolves to the exit code.
+ * Prints messages until it reaches the end of the partitions (`--exit-at-end`) or the time of `-o e@`, has
+ * printed `--count` messages, or is interrupted. Resolves to the exit code.
  */
 export async function consume(given: Session, topics: readonly string[], flags: ConsumeFlags): Promise<number> {
   const session = reportingWaits(given);
@@ -100,7 +103,7 @@ function isolationOf({ env }: Session, flags: ConsumeFlags): Isolation {
 
 /** Whether only a signal or a closed pipe ends the command, so that neither leaves its output incomplete. */
 function isEndless(flags: ConsumeFlags): boolean {
-  return flags.exitAtEnd !== true && flags.count === undefined;
+  return flags.exitAtEnd !== true && flags.count === undefined && rangeOf(flags).endMs === undefined;
 }
 
 /** Returns the exit code of a command that was stopped before it reached its end or its count. */
@@ -131,13 +134,25 @@ export interface TailFlags extends Omit<ConsumeFlags, 'offset' | 'group' | 'coun
 
 /** Prints the last messages of each partition, then follows new messages. */
 export function tail(session: Session, topics: readonly string[], flags: TailFlags): Promise<number> {
-  const options = { ...flags, offset: `-${flags.lines}`, exitAtEnd: !flags.follow };
+  const options = { ...flags, offset: [`-${flags.lines}`], exitAtEnd: !flags.follow };
   return consume(session, topics, options);
+}
+
+function rangeOf({ offset = [] }: ConsumeFlags): { readonly start: OffsetSpec; readonly endMs: number | undefined } {
+  const start = parseOffset(offset.findLast((each) => !each.startsWith('e@')) ?? 'earliest');
+  const time = offset.findLast((each) => each.startsWith('e@'))?.slice('e@'.length);
+  if (time === undefined) return { start, endMs: undefined };
+
+  const endMs = /^\d{1,15}$/.test(time) ? Number(time) : parseTime(time, Date.now());
+  if (endMs !== undefined) return { start, endMs };
+  throw new UsageError(
+    `'e@${time}' is not a valid end: after e@, use milliseconds, a date such as 2026-01-31T12:00:00Z, or 5m for five minutes ago`,
+  );
 }
 
 async function openReader(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<PartitionReader> {
   const { cluster, stderr } = session;
-  const start = parseOffset(flags.offset ?? 'earliest');
+  const { start } = rangeOf(flags);
   const onRecreated = (topic: string): void =>
     void stderr.write(`samsa: ${topic} was deleted and created again; reading it from the beginning\n`);
   const options = { isolation: isolationOf(session, flags), onRecreated, ...timeoutOf(session, flags) };
@@ -159,6 +174,7 @@ async function consumePartitions(
   flags: ConsumeFlags,
   target: Export,
 ): Promise<number> {
+  const { endMs = Number.POSITIVE_INFINITY } = rangeOf(flags);
   const reader = await openReader(session, topics, flags);
   const offsets = new Map(reader.positions().map((each) => [partitionName(each), each.offset]));
   const search =
@@ -174,8 +190,15 @@ async function consumePartitions(
     for (const batch of await reader.poll()) {
       reportDeleted(session, batch, offsets.get(partitionName(batch)) ?? -1);
       offsets.set(partitionName(batch), batch.nextOffset);
-      const messages = (await search?.select(batch.messages)) ?? batch.messages;
+      // As in kcat, a partition ends at its first message that is too late, even if earlier timestamps follow it.
+      const stop = batch.messages.findIndex(({ timestamp }) => timestamp >= endMs);
+      const inRange = stop < 0 ? batch.messages : batch.messages.slice(0, stop);
+      const messages = (await search?.select(inRange)) ?? inRange;
       left = await printBatch({ ...batch, messages }, left, target.print);
+      if (stop >= 0) {
+        reader.drop(batch);
+        continue;
+      }
       reportWait(batch);
 
       // Compare the position with the partition's current end offset, so that `--exit-at-end` also reads messages that
@@ -242,7 +265,10 @@ async function consumeAsMember(
     throw new UsageError('--search cannot be used with --group: the group would lose the messages that do not match');
   }
 
-  const start = parseOffset(flags.offset ?? 'earliest');
+  const { start, endMs } = rangeOf(flags);
+  if (endMs !== undefined) {
+    throw new UsageError('-o e@TIME cannot be used with --group: a member has to read all of its partitions');
+  }
   if (start.kind !== 'earliest' && start.kind !== 'latest') {
     throw new UsageError(
       'a group starts from its committed offsets; --offset can only be earliest or latest, for partitions without one. ' +
@@ -346,6 +372,6 @@ function plainPrinter({ output }: Session, flags: ConsumeFlags): Print {
     const values = flags.values ?? 'text';
     return (messages) => output.raw(toExportedLines(messages, values));
   }
-  const format = messageFormat(flags.format ?? DEFAULT_FORMAT);
+  const format = messageFormat(flags.format ?? DEFAULT_FORMAT, flags);
   return (messages) => output.raw(format(messages));
 }

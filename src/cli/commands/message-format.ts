@@ -24,8 +24,15 @@ const TOKENS: Readonly<Record<string, Part>> = {
   '%': () => Buffer.from('%'),
 };
 
-/** Compiles a format string. Throws `UsageError` for an unknown token. */
-export function messageFormat(format: string): (messages: readonly ConsumedMessage[]) => Buffer {
+/**
+ * Compiles a format string. Throws `UsageError` for an unknown token.
+ * @param nullKeys whether `%k` prints a missing key as NULL, as `%s` does a missing value
+ */
+export function messageFormat(
+  format: string,
+  { nullKeys = false } = {},
+): (messages: readonly ConsumedMessage[]) => Buffer {
+  const tokens: typeof TOKENS = nullKeys ? { ...TOKENS, k: ({ key }) => key ?? NULL } : TOKENS;
   const parts: Part[] = [];
   for (const piece of format.split(/(%.?)/s)) {
     if (piece === '') continue;
@@ -34,7 +41,7 @@ export function messageFormat(format: string): (messages: readonly ConsumedMessa
       parts.push(() => text);
       continue;
     }
-    const part = TOKENS[piece.slice(1)];
+    const part = tokens[piece.slice(1)];
     if (part === undefined) {
       throw new UsageError(`'${piece}' is not a format token; valid tokens are %${Object.keys(TOKENS).join(' %')}`);
     }
