@@ -246,7 +246,7 @@ export abstract class EmbeddedClient {
     const maxWaitMs = amountOf('maxWaitMs', options.maxWaitMs ?? 0);
     const deadlineMs = this.brokerClock.monotonic() + maxWaitMs;
     const reader = this.openLink().reader({ isolation, clock: this.brokerClock });
-    await reader.open(topic, startOf(offset), { partitions: [partition] });
+    await reader.assignAt({ topic, partition }, startOf(offset));
     return readToEnd(reader, maxMessages, deadlineMs - this.brokerClock.monotonic());
   }
 

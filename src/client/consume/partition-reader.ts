@@ -147,6 +147,12 @@ export class PartitionReader implements MessageReader {
     for (const each of partitions) this.#add(each);
   }
 
+  /** Assigns one partition, for a single read that need not look up the topic. */
+  async assignAt({ topic, partition }: TopicPartition, start: Start): Promise<void> {
+    const offsets = await offsetsAt(this.#cluster, topic, [partition], start, this.#isolation);
+    this.assign([{ topic, partition, offset: offsets.get(partition)! }]);
+  }
+
   /**
    * Makes one attempt to resolve unknown positions using `offsetReset`. Resolves with an error if some remain unknown;
    * later polls retry them.
