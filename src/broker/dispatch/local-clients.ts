@@ -39,7 +39,7 @@ export interface LocalClientOptions extends Pick<ClientPorts, 'keepsNoRecords'> 
   readonly maxRecordBytes?: number;
 }
 
-export interface LocalClientsOptions extends Pick<ClientPorts, 'onOversized'> {
+export interface LocalClientsOptions extends Pick<ClientPorts, 'onOversized' | 'topicIdOf'> {
   /** The request handler, which is the same one that serves network connections. */
   readonly serve: FrameHandler;
   readonly config: BrokerConfig;
@@ -99,6 +99,7 @@ export class LocalClients {
       keepsNoRecords: options.keepsNoRecords,
       timeBudget,
       onOversized: this.#options.onOversized,
+      topicIdOf: this.#options.topicIdOf,
       throttles: this.throttles.of(user.principal.name).of(clientId),
       address,
       newestVersions: this.#newestVersions,

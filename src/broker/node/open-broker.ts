@@ -340,7 +340,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
 
 function openLocalClients(
   { config, clock, random, network, timeBudget, executor, loggers }: BrokerPorts,
-  { advertisedListeners, brokerClient }: Parts,
+  { advertisedListeners, brokerClient, metadata }: Parts,
   apis: NodeApis,
   tracing: Tracing | undefined,
 ): LocalClients {
@@ -351,7 +351,8 @@ function openLocalClients(
       logger.warn({ groupId, topic, partition, leftOut }, `a queue's worker cannot receive a job: ${message}`),
     );
   const excerptFor = excerptsBy(executor, config.samsaMaxDecompressedBatchBytes);
-  const ports = { clock, random, network, timeBudget, tracing, excerptFor, onOversized };
+  const topicIdOf = (topic: string) => metadata.image().topicsByName.get(topic)?.id;
+  const ports = { clock, random, network, timeBudget, tracing, excerptFor, onOversized, topicIdOf };
   return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }
 

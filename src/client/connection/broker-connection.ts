@@ -44,6 +44,8 @@ export interface ClientPorts {
   readonly onSlowRequest?: (awaited: string) => void;
   /** Called when a queue's worker releases a record because it exceeds a limit of `excerpt`. */
   readonly onOversized?: ((groupId: string, partition: TopicPartition, error: KafkaError) => void) | undefined;
+  /** A topic's ID according to the broker in this process, which spares a reader most of its Metadata requests. */
+  readonly topicIdOf?: ((topic: string) => string | undefined) | undefined;
   /** Decompresses fetched batches on another thread. If omitted, they are decompressed on the current thread. */
   readonly excerpt?: Excerpt;
   /**

@@ -340,7 +340,12 @@ export class PartitionReader implements MessageReader {
     const hasPaused = this.#clock.monotonic() - this.#fetchedMs > MIN_PAUSE_MS;
     const fetched = await this.#fetcher.fetch(options);
     const failed = fetched.filter(({ error }) => error !== null).length;
-    if (hasPaused || failed > 0) this.#refreshedMs = Number.NEGATIVE_INFINITY;
+    const { topicIdOf } = this.#cluster.ports;
+    const mayBeRecreated =
+      topicIdOf === undefined
+        ? hasPaused
+        : [...this.#followed].some(([topic, { topicId }]) => topicIdOf(topic) !== topicId);
+    if (mayBeRecreated || failed > 0) this.#refreshedMs = Number.NEGATIVE_INFINITY;
 
     if (failed < fetched.length && this.#clock.monotonic() - this.#refreshedMs >= REFRESH_MS) {
       const { topics } = await this.#cluster.metadata([...this.#followed.keys()]);

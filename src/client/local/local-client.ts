@@ -38,7 +38,9 @@ const SPANS = {
   poll: { type: 'receive', kind: 'client' },
 } as const satisfies Record<string, { readonly type: string; readonly kind: SpanKind }>;
 
-export interface LocalClientOptions extends LocalRequestsOptions, Pick<ClientPorts, 'onOversized' | 'keepsNoRecords'> {
+export interface LocalClientOptions
+  extends LocalRequestsOptions,
+    Pick<ClientPorts, 'onOversized' | 'keepsNoRecords' | 'topicIdOf'> {
   readonly clock: Clock;
   readonly random: Random;
   /** The network used to connect to other brokers. Default: the operating system's network. */
