@@ -56,7 +56,7 @@ export class LogDirectories {
   }
 
   /** Takes the directory offline if `run` fails with a disk error. */
-  async orOffline(home: LogDirectory, run: () => Promise<void>): Promise<void> {
+  async orOffline(home: LogDirectory, run: () => Promise<unknown>): Promise<void> {
     try {
       await run();
     } catch (error) {
