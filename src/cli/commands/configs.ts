@@ -189,7 +189,8 @@ async function alter(
     }));
     (await systemTopicsOf(cluster)).rejectConfigChanges(wanted.name, results);
   }
-  const losses = wanted.type === ConfigResourceType.TOPIC ? await lossesBy(cluster, wanted, changes) : [];
+  const losses =
+    validateOnly && wanted.type === ConfigResourceType.TOPIC ? await lossesBy(cluster, wanted, changes) : [];
   await alterConfigs(cluster, wanted, changes, { validateOnly }).catch(rethrowFor(wanted));
   showConsequences(session, { warnings: [], losses });
   const names = changes.map(({ name }) => name);

@@ -189,7 +189,7 @@ export async function alterTopics(
   if (flags.force !== true) refuseSystemTopicChanges(plan, await systemTopicsOf(cluster));
   for (const change of plan.topics) output.line(`${change.topic}: ${changeText(change)}`);
   if (dryRun) showTransfers(session, plan.moves);
-  showConsequences(session, planOfTopicChanges(plan));
+  if (dryRun) showConsequences(session, planOfTopicChanges(plan));
   return runInterruptible(session, async (signal) => {
     if (!dryRun) await changeTopics(cluster, request, plan, { bytesPerSecond, signal, onEvent: showEvent(session) });
     output.json({ topics: plan.topics, moves: plan.moves, changed: !dryRun });

@@ -57,7 +57,7 @@ export async function startMoves(
   showTransfers(session, plan.moves);
   for (const move of plan.logDirs) output.line(`${partitionName(move)} moves to ${move.path} on broker ${move.broker}`);
   if (plan.moves.length + plan.logDirs.length === 0) output.line('nothing to move');
-  showConsequences(session, planOfReassignments(plan));
+  if (flags.dryRun === true) showConsequences(session, planOfReassignments(plan));
   return runInterruptible(session, async (signal) => {
     if (flags.dryRun === true) return;
     await runManualReassignments(cluster, assignments, { bytesPerSecond, signal, onEvent: showEvent(session) });
