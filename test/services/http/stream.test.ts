@@ -110,8 +110,9 @@ describe('server-sent events', () => {
       await http.call('POST', '/produce', { topic: 't', value: 'old', partition: 0 });
       if (partitions === 512) expect((await reader.messages(2)).values.sort()).toEqual(['added', 'old']);
     }
-    expect((await reader.messages(1)).values).toEqual(['old']);
-    const event = await reader.next();
+    let event = await reader.next();
+    // The stream may notice the partition before or after it has sent the last message.
+    while (event !== undefined && event.event !== 'error') event = await reader.next();
     expect(event?.event).toBe('error');
     expect(JSON.parse(event!.data!)).toMatchObject({ error: 'INVALID_REQUEST' });
     expect(await reader.next()).toBeUndefined();
