@@ -9,7 +9,12 @@ export type OffsetVector = ReadonlyMap<number, number>;
 const ENTRY = /^(\d{1,10}):(\d{1,16})$/;
 
 export function formatOffsets(offsets: OffsetVector): string {
-  return [...offsets].map(([partition, offset]) => `${partition}:${offset}`).join(',');
+  // This runs for every server-sent event, so it builds no arrays.
+  let text = '';
+  offsets.forEach((offset, partition) => {
+    text += text === '' ? `${partition}:${offset}` : `,${partition}:${offset}`;
+  });
+  return text;
 }
 
 /** The end of each event ID. 48 bits tell topics apart, and every event carries them. */
