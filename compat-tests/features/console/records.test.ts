@@ -219,7 +219,7 @@ test('nothing overtakes a rejected message, which can be retried or skipped', as
     await page.getByRole('switch', { name: 'Skip rejected messages' }).check();
     await page.getByRole('button', { name: 'Send the remaining' }).click();
     await page.getByText(/Sent 1,199 messages to small.*Skipped 1 .*0:1000/).waitFor();
-    assert.deepEqual(await written(), numbers.toSpliced(10_000, 1));
+    assert.deepEqual(await written(), numbers.toSpliced(1000, 1));
   };
   await onPage(pageOf('large'), work, { permits: (fault) => fault.includes('413') });
 });
