@@ -8,8 +8,8 @@ import { throwIfTopicFailed } from '../../client/errors.ts';
 import { count } from '../../common/text/wording.ts';
 import { newPlan, offsetPins, type Pins, type Plan, pinnedOffset } from './plan.ts';
 
-/** The ID of a plan with more pins would not fit in a URL. Such a plan is confirmed only if no message has arrived. */
-const MAX_PINNED_PARTITIONS = 500;
+/** With more pins, a plan's ID might not fit in a URL of 8 KB, which is the default limit of proxies such as nginx. */
+const MAX_PINNED_PARTITIONS = 300;
 
 /** A topic in use keeps receiving messages, so the plan holds as long as it is the same topic, and is not newly in use. */
 export async function planTopicDeletion(cluster: Cluster, topic: string): Promise<{ plan: Plan }> {
@@ -45,7 +45,8 @@ export async function planTopicDeletions(cluster: Cluster, topics: readonly stri
 }
 
 /**
- * Plans to delete the messages that exist now. Those that arrive before the plan is confirmed are kept.
+ * Plans to delete the messages that exist now. Those that arrive before the plan is confirmed are kept, unless there
+ * are too many partitions to pin. The plan then says so.
  * @param before deletes only the messages that precede this offset
  */
 export async function planRecordDeletion(
@@ -69,12 +70,17 @@ export async function planRecordDeletion(
     0,
   );
   const ends = deletions.map((each) => [each.partition, each.before] as const);
+  const isPinned = ends.length <= MAX_PINNED_PARTITIONS;
+  const step = isPinned
+    ? `Delete the current messages of ${topic}. Later messages, the configs and the groups are kept`
+    : `Delete the messages of ${topic}, including those that arrive until you confirm. The configs and the groups are kept`;
   const plan = newPlan({
-    scope: { topicId, ends },
-    pins: ends.length <= MAX_PINNED_PARTITIONS ? offsetPins(ends) : undefined,
+    ...(isPinned
+      ? { scope: { topicId, ends }, pins: offsetPins(ends) }
+      : { scope: { topicId, isEmpty: offsets === 0 } }),
     ...(offsets > 0 && {
-      steps: [`Delete the current messages of ${topic}. Later messages, the configs and the groups are kept`],
-      losses: [`These messages (${count(offsets, 'offset')}) cannot be restored.`],
+      steps: [step],
+      losses: [`These messages (${count(offsets, 'offset')}${isPinned ? '' : ' so far'}) cannot be restored.`],
     }),
   });
   return { plan, deletions };

@@ -63,6 +63,23 @@ test('a plan to empty a topic keeps later messages, and does not apply to a re-c
   expect((await empty({ plan: plan.id })).status).toBe(412);
 });
 
+test('a busy topic with too many partitions to pin can be emptied, and the plan says that later messages go too', async () => {
+  const { call } = await startHttp();
+  await call('POST', '/topics', { name: 'wide', partitions: 301 });
+  const produce = () => call('POST', '/produce', { topic: 'wide', partition: 0, value: 'a' });
+  const preview = async () => (await call('DELETE', '/topics/wide/messages?preview=true')).body.plan;
+  const confirm = ({ id }: { id: string }) => call('DELETE', `/topics/wide/messages?plan=${id}`);
+
+  const ofEmptyTopic = await preview();
+  await produce();
+  expect((await confirm(ofEmptyTopic)).status).toBe(412);
+
+  const plan = await preview();
+  expect(plan.steps).toEqual([expect.stringContaining('including those that arrive until you confirm')]);
+  await produce();
+  expect((await confirm(plan)).body.partitions[0]).toEqual({ partition: 0, outcome: 'deleted', earliest: 2 });
+});
+
 test.each([
   [{}, { 'retention.ms': 7 }, ['Messages older than 7 ms']],
   [{}, { 'retention.ms': '30 days' }, []],
