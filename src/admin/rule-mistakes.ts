@@ -100,7 +100,8 @@ function nameMistake(name: string, prefix = ''): string | undefined {
   if (name.endsWith(WILDCARD)) return 'ends with *, which is not a wildcard here. Use the full name';
 
   // The subject of a certificate, such as CN=ann,O=Shop, is one name. It is compared in the format of RFC 2253.
-  if (!name.includes('=')) return /[,;]/.test(name) ? 'is a list of names. Give one name at a time' : undefined;
+  // An escaped comma stays in the name that a mapping rule takes from a subject, as in Lee\, Ann.
+  if (!name.includes('=')) return /(?<!\\)[,;]/.test(name) ? 'is a list of names. Give one name at a time' : undefined;
   const subject = name.replace(/(?<!\\), +(?=[A-Z]+=)/g, ',');
   return subject === name
     ? undefined
@@ -119,13 +120,19 @@ function principalMistake(principal: string): string | undefined {
   const { type, name } = splitPrincipal(principal);
   if (type === USER && name === WILDCARD) return undefined;
 
+  const mistake = type === USER ? nameMistake(name, PREFIX) : typeMistake(principal);
+  return mistake && `the principal ${JSON.stringify(principal)} ${mistake}. ${ACL_IF_MEANT}`;
+}
+
+function typeMistake(principal: string): string {
+  const { type, name } = splitPrincipal(principal);
+  if (/(group|role)s?$/i.test(type)) {
+    return `matches nobody, because Samsa has no groups or roles of users. Add a rule for each user, as in "${PREFIX}ann"`;
+  }
+
   // Without a type that resembles ours, the colon may belong to the name, as in spiffe://shop/ann.
   const meant = /^\s*(users?\s*)?$/i.test(type) ? name : principal;
-  const mistake =
-    type === USER
-      ? nameMistake(name, PREFIX)
-      : `must start with exactly "${PREFIX}", as in ${JSON.stringify(PREFIX + meant)}`;
-  return mistake && `the principal ${JSON.stringify(principal)} ${mistake}. ${ACL_IF_MEANT}`;
+  return `must start with exactly "${PREFIX}", as in ${JSON.stringify(PREFIX + meant)}`;
 }
 
 function resourceMistake({ resourceType, resourceName: name, patternType }: Rule): string | undefined {

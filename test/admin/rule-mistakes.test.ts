@@ -22,6 +22,7 @@ test.each<[object, string]>([
   [{ principal: 'User:User:ann' }, 'Write it as "User:ann"'],
   [{ principal: 'spiffe://shop/ann' }, '"User:spiffe://shop/ann"'],
   [{ principal: 'Group:admins' }, 'kafka-acls'],
+  [{ principal: 'Group:admins' }, 'a rule for each user'],
   [{ principal: 'User:' }, 'no name'],
   [{ principal: 'User:ann, bob' }, 'one name at a time'],
   [{ principal: 'User:ann;User:bob' }, 'one name at a time'],
@@ -69,7 +70,7 @@ test.each(['bob ', '\u00a0bob', 'User:bob', 'ann,bob', 'app-*', ''])(
   },
 );
 
-test.each(['bob', 'Ann Lee', 'ann@example.com', 'CN=ann,O=Shop', 'user:17'])(
+test.each(['bob', 'Ann Lee', 'ann@example.com', 'CN=ann,O=Shop', 'Lee\\, Ann', 'user:17'])(
   '%j is right in every kind of rule',
   (name) => {
     expect(userMistake(name)).toBeUndefined();
