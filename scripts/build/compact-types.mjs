@@ -34,7 +34,8 @@ function factored(names) {
     const rests = factored(group.map((name) => name.slice(prefix.length)));
     // If the rests are one template too, the two prefixes join.
     const isOneTemplate = new Set(group.map((name) => /^[^.]*\.[^.]*\./.exec(name)?.[0] ?? name)).size === 1;
-    const shared = isOneTemplate && rests.startsWith('`') ? `\`${prefix}${rests.slice(1)}` : `\`${prefix}\${${rests}}\``;
+    const shared =
+      isOneTemplate && rests.startsWith('`') ? `\`${prefix}${rests.slice(1)}` : `\`${prefix}\${${rests}}\``;
     return shared.length < plain.length ? shared : plain;
   });
   return members.join('|');

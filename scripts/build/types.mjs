@@ -31,7 +31,10 @@ async function bundleTypes(entries, dir) {
   const declaration = (source) => join(single, source.replace(/\.ts$/, '.d.ts'));
   const bundle = await require('rollup').rollup({
     input: Object.fromEntries(Object.entries(entries).map(([name, source]) => [name, declaration(source)])),
-    plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }), { name: 'compact', renderChunk: compactTypes }],
+    plugins: [
+      require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }),
+      { name: 'compact', renderChunk: compactTypes },
+    ],
     /** @param {string} name */
     external: (name) => /^[@\w][^:]*$|^node:/.test(name),
     treeshake: { moduleSideEffects: false },

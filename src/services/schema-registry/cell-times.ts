@@ -35,8 +35,9 @@ export class TimeCells {
   /** Throws if the cell is ambiguous. A cell that is no time at all is returned as it is, for the encoder to report. */
   convert(text: string, type: TimeType, column: string): string | JsonNumber {
     const match = type.name === 'time' ? null : DATE_TIME.exec(text);
-    if (type.name !== 'time' && YEAR_LAST.test(text))
+    if (type.name !== 'time' && YEAR_LAST.test(text)) {
       throw ambiguous(column, 'may start with the day or the month', type);
+    }
     if (match === null) return NUMBER.test(text) ? sinceEpoch(text, type, column) : withTwoDigitHour(text);
 
     const [, year, month = match[4]!, day = match[5]!, , , time = '00:00', zone] = match;
