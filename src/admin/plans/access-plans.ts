@@ -33,6 +33,16 @@ export async function planQuotas(
     from: current[name]?.toString() ?? null,
     to: to?.toString() ?? null,
   }));
-  const steps = changes.filter(({ from, to }) => from !== to).map((change) => configStep(change, 'no limit'));
+  const steps = changes
+    .filter(({ from, to }) => from !== to)
+    .map((change) => `For ${ownerText(owner)}: ${configStep(change, 'no limit')}`);
   return { plan: newPlan({ scope: [owner, changes], steps }) };
+}
+
+/** The plan names the owner, because it may differ from what was typed: `*` means each user. */
+function ownerText(owner: Quota['owner']): string {
+  return Object.entries(owner)
+    .filter(([, name]) => name !== undefined)
+    .map(([type, name]) => (name === null ? `each ${type}` : `${type} ${JSON.stringify(name)}`))
+    .join(' with ');
 }

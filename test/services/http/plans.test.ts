@@ -95,6 +95,15 @@ test.each([
   expect((await call('PATCH', '/topics', { topics: ['*'], configs, preview: true })).body.plan.losses).toEqual(wanted);
 });
 
+test.each([
+  [{ user: '*' }, 'each user'],
+  [{ user: 'User:ann ', clientId: 'app' }, 'user "ann" with client-id "app"'],
+])('the plan of a quota for %j names who is limited', async (owner, meant) => {
+  const { call } = await startHttp();
+  const { body } = await call('PATCH', '/quotas', { ...owner, values: { producer_byte_rate: 1024 }, preview: true });
+  expect(body.plan.steps).toEqual([`For ${meant}: producer_byte_rate no limit → 1 KB`]);
+});
+
 test('the CLI shows the same losses, and asks again if the plan changes while its prompt is open', async () => {
   await using broker = await startBroker();
   const samsa = (line: string, options = {}) => cli(broker.port, line.split(' '), options);
