@@ -1,4 +1,5 @@
 /** The model behind the message list: pagination, search and live tail. */
+import { plainSchemaHint } from '../../src/services/records/search/plain-schema-hint.ts';
 import {
   headersOf,
   idOf,
@@ -188,7 +189,7 @@ export class MessageList {
     }
 
     const onPage = (page: Page): void => {
-      this.#set(progressAfter(this.#state, page));
+      this.#set(progressAfter(this.#topic, this.#state, page));
       this.#add({ messages: page.messages.toReversed(), skippedTo: undefined });
     };
     this.#unfollow = followSearch({ ...options, search, onPage });
@@ -227,7 +228,7 @@ export class MessageList {
       this.#set({
         ...before,
         messages: [...before.messages, ...page.messages],
-        ...progressAfter(before, page),
+        ...progressAfter(this.#topic, before, page),
         more: page.more,
         isLoading,
       });
@@ -275,13 +276,16 @@ export class MessageList {
 
 type Progress = Pick<ListState, 'searched' | 'undecoded' | 'hints' | 'oversized'>;
 
-function progressAfter(before: Progress, { searched = 0, undecoded = 0, hints = [], oversized = [] }: Page): Progress {
+function progressAfter(topic: string, before: Progress, page: Page): Progress {
+  const { searched = 0, undecoded = 0, hints = [], oversized = [] } = page;
   // A hint describes one page, so it holds for the whole search only if every page that scanned messages has it.
   const common = searched === 0 ? before.hints : before.hints.filter((hint) => hints.includes(hint));
+  // This one holds if any page has it.
+  const aboutSchema = [...before.hints, ...hints].filter((hint) => hint === plainSchemaHint(topic));
   return {
     searched: before.searched + searched,
     undecoded: before.undecoded + undecoded,
-    hints: before.searched === 0 ? hints : common,
+    hints: [...new Set([...aboutSchema, ...(before.searched === 0 ? hints : common)])],
     oversized: withOversized(before, oversized),
   };
 }

@@ -1,7 +1,6 @@
 /** Recognizes the messages whose fields a search cannot read, and those that may need a plain schema (ADR 0340). */
 import { isUtf8 } from 'node:buffer';
 import { Token } from '../../common/json/json-scanner.ts';
-import { shellCommand } from '../../common/text/wording.ts';
 import { type DecodedMessage, schemaMark } from './wire.ts';
 
 /** Tab, line feed, form feed, carriage return, and the escape that starts a terminal colour. */
@@ -55,11 +54,4 @@ export function isUndecoded(message: DecodedMessage): boolean {
   if (message.hasKeySchema === true && message.keySchema === undefined) return true;
   if (message.valueSchema !== undefined) return false;
   return (schemaMark(message, 'value')?.id ?? 0) !== 0 || needsPlainSchema(message);
-}
-
-export function plainSchemaHint(topic: string): string {
-  return (
-    `${topic} has binary values without a schema ID, which were searched only as bytes. If they are Protobuf or Avro, ` +
-    `name their schema with: ${shellCommand`samsa schema use ${topic} FILE`}`
-  );
 }

@@ -1,0 +1,21 @@
+/** The console combines the hints of all pages of a search. */
+import { afterAll, expect, test, vi } from 'vitest';
+import { MessageList } from '../../console/topic/message-list.ts';
+import { startBroker } from '../../src/index.ts';
+
+const broker = await startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+afterAll(() => broker.close());
+const { fetch } = globalThis;
+vi.stubGlobal('fetch', (path: string, init: RequestInit) => fetch(`${broker.httpUrl}/${path}`, init));
+afterAll(() => void vi.unstubAllGlobals());
+
+test.each(['oldest', 'newest'] as const)('%s first, binary values on one page get their hint', async (order) => {
+  const texts = Array.from({ length: 120 }, () => ({ value: 'paid' }));
+  await broker.produce(order, [{ value: Buffer.from([8, 7]) }, ...texts]);
+
+  const whole = { partition: undefined, offset: undefined, since: undefined, until: undefined };
+  const list = new MessageList(order, { ...whole, order, search: 'paid' });
+  await list.open();
+  while (list.state().more && list.state().failure === undefined) await list.more();
+  expect(list.state()).toMatchObject({ undecoded: 1, hints: [expect.stringContaining('samsa schema use')] });
+});
