@@ -9,7 +9,7 @@ import { isTransientFailure } from '../../client/cluster.ts';
 import { Fetcher } from '../../client/consume/fetch.ts';
 import { type OffsetSpec, parseTime } from '../../client/consume/offset-spec.ts';
 import type { Isolation } from '../../client/consume/offsets.ts';
-import { PartitionReader, type ReadBatch } from '../../client/consume/partition-reader.ts';
+import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../../client/consume/partition-reader.ts';
 import { MissingPartitionError } from '../../client/consume/start.ts';
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
@@ -150,12 +150,16 @@ function rangeOf({ offset = [] }: ConsumeFlags): { readonly start: OffsetSpec; r
   );
 }
 
-async function openReader(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<PartitionReader> {
-  const { cluster, stderr } = session;
-  const { start } = rangeOf(flags);
+function readerOptions(session: Session, flags: ConsumeFlags): PartitionReaderOptions {
   const onRecreated = (topic: string): void =>
-    void stderr.write(`samsa: ${topic} was deleted and created again; reading it from the beginning\n`);
-  const options = { isolation: isolationOf(session, flags), onRecreated, ...timeoutOf(session, flags) };
+    void session.stderr.write(`samsa: ${topic} was deleted and created again; reading it from the beginning\n`);
+  return { isolation: isolationOf(session, flags), onRecreated, ...timeoutOf(session, flags) };
+}
+
+async function openReader(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<PartitionReader> {
+  const { cluster } = session;
+  const { start } = rangeOf(flags);
+  const options = readerOptions(session, flags);
 
   // Fetches get their own connections, so that lookups do not queue behind a long poll.
   const fetcher = new Fetcher(cluster.createChild());
@@ -279,13 +283,11 @@ async function consumeAsMember(
   // Fail fast if the topic does not exist; a group member would wait for it indefinitely.
   for (const topic of topics) await cluster.topic(topic);
 
-  const isolation = isolationOf(session, flags);
   const consumer = new GroupConsumer(cluster, {
+    ...readerOptions(session, flags),
     groupId: flags.group,
     topics,
-    isolation,
     offsetReset: start.kind,
-    ...timeoutOf(session, flags),
   });
 
   const code = await printAssigned(session, consumer, flags, target).catch(async (failure: unknown) => {

@@ -1,6 +1,6 @@
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { tooLarge } from '../../common/records/unpacker.ts';
@@ -138,13 +138,23 @@ export class PartitionReader implements MessageReader {
   /**
    * Replaces the assignment. A partition with offset −1 starts at the `offsetReset` position, so `offsetReset` must not
    * be `none` in that case.
+   * @param topicIds the topics that the offsets refer to, by name. The reader notices if one of these is re-created.
    */
-  assign(partitions: readonly Position[]): void {
+  assign(partitions: readonly Position[], topicIds?: ReadonlyMap<string, string>): void {
     this.#positions.clear();
     this.#followed.clear();
     this.#failure = undefined;
     this.#trouble = undefined;
     for (const each of partitions) this.#add(each);
+    for (const [topic, wanted] of byTopic(partitions)) {
+      const topicId = topicIds?.get(topic);
+      if (topicId !== undefined) this.#followed.set(topic, { topicId, wanted, known: new Set(wanted) });
+    }
+  }
+
+  /** The IDs of the topics that the positions refer to, as far as they are known. */
+  get topicIds(): ReadonlyMap<string, string> {
+    return new Map(Array.from(this.#followed, ([topic, { topicId }]) => [topic, topicId]));
   }
 
   /** Assigns one partition, for a single read that need not look up the topic. */

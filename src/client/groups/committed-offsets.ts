@@ -13,6 +13,7 @@ const OFFSET_FETCH_VERSION = 7;
 /** The last OffsetCommit and OffsetFetch version that identifies topics by name. */
 const LAST_VERSION_WITH_NAMES = 9;
 const VERSION_WITH_TOPIC_IDS = 10;
+const DELETED: ReadonlySet<number> = new Set([ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID]);
 
 export interface CommittedOffset extends TopicPartition {
   readonly offset: number;
@@ -141,7 +142,7 @@ export async function commitOffsets(
     { groupId, ...committerFields(committer), topics },
     (response) => {
       for (const each of response.topics.flatMap(({ partitions }) => partitions)) {
-        if (ignoresDeleted && each.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
+        if (ignoresDeleted && DELETED.has(each.errorCode)) continue;
         throwIfFailed(each, `OffsetCommit for group ${groupId}`);
       }
     },

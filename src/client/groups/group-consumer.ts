@@ -1,3 +1,4 @@
+import { ErrorCode } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
@@ -126,7 +127,7 @@ export class GroupConsumer {
   async #autoCommit(options?: CommitOptions): Promise<boolean> {
     if (this.#options.autoCommit === false) return true;
     if (!this.#member.hasId) return this.assignment().length === 0;
-    return this.#member.tryCommit(this.assignment(), options);
+    return this.#member.tryCommit(this.assignment(), { ...options, topicIds: this.#reader.topicIds });
   }
 
   /**
@@ -175,15 +176,26 @@ export class GroupConsumer {
         this.#commitBeforeJoin = this.#autoCommit();
         await this.#commitBeforeJoin;
         // Revoked partitions may be assigned to other members, so stop committing their offsets.
-        this.#reader.assign(this.assignment().filter(isKept));
+        this.#reader.assign(this.assignment().filter(isKept), this.#reader.topicIds);
         return this.assignment();
       },
       assign: async (added) => {
-        this.#reader.assign([...this.assignment(), ...added]);
+        const topicIds = await this.#topicIdsWith(added);
+        this.#reader.assign([...this.assignment(), ...added], topicIds);
         // Look up the starting offsets now. If this were left to the next poll, `latest` would skip the messages that
         // arrive in between.
         await this.#reader.locate();
       },
     });
+  }
+
+  /** Without the IDs, the member would read and commit the offsets of a deleted topic in a new one of the same name. */
+  async #topicIdsWith(added: readonly TopicPartition[]): Promise<ReadonlyMap<string, string>> {
+    const topicIds = new Map(this.#reader.topicIds);
+    const unknown = [...new Set(added.map(({ topic }) => topic))].filter((topic) => !topicIds.has(topic));
+    if (unknown.length === 0) return topicIds;
+    const { topics } = await this.#cluster.retrying(() => this.#cluster.metadata(unknown));
+    for (const { name, topicId, errorCode } of topics) if (errorCode === ErrorCode.NONE) topicIds.set(name!, topicId);
+    return topicIds;
   }
 }

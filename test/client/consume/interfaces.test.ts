@@ -368,3 +368,32 @@ test('an interface that continues in a re-created topic fails or starts over, an
     }),
     4,
   ));
+
+test.each([
+  ['classic', 'reads on', 9],
+  ['consumer', 'reads on', 9],
+  ['consumer', 'stops', 3],
+])('a %s group skips nothing in a re-created topic when its member %s', async (protocol, _, count) => {
+  const topic = `t${serial++}`;
+  const fill = async (values: readonly string[]): Promise<void> => {
+    await broker.createTopic(topic, { numPartitions: 1 });
+    await broker.produce(
+      topic,
+      values.map((value) => ({ value })),
+    );
+  };
+  await fill(['a', 'b', 'c']);
+
+  const line = `consume ${topic} -G ${topic} -X group.protocol=${protocol}`;
+  const printed = Promise.withResolvers<void>();
+  const recreated = Promise.withResolvers<void>();
+  const first = samsa(`${line} -c ${count}`, { onOutput: () => printed.resolve(), drain: () => recreated.promise });
+  await printed.promise;
+  await broker.deleteTopic(topic);
+  await fill(['1', '2', '3', '4', '5', '6']);
+  recreated.resolve();
+
+  const { code, stdout } = await first;
+  expect(code).toBe(0);
+  expect(linesOf(stdout + (await samsa(`${line} -e`)).stdout).join('')).toBe('abc123456');
+});
