@@ -58,12 +58,12 @@ async function describeConfig(target: Target, name: string) {
 async function produceWith(
   client: RawClient,
   acks: number,
-  { compression = 'none', header = 'source' }: { compression?: CompressionType; header?: string } = {},
+  options: { compression?: CompressionType; header?: string; valueBytes?: number } = {},
 ): Promise<number> {
-  const headers = [{ key: header, value: Buffer.from('1000') }];
-  const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('tea'), headers }], {
-    compression,
-  });
+  const { compression = 'none', header = 'source', valueBytes = 3 } = options;
+  const headers = [{ key: header, value: Buffer.from(`${HOUR_MS}`) }];
+  const value = Buffer.alloc(valueBytes, 'tea');
+  const records = buildBatch([{ timestamp: Date.now(), key: null, value, headers }], { compression });
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
   const { responses } = await client.request(PRODUCE, 9, { acks, timeoutMs: POLL_TIMEOUT_MS, topicData });
   return responses[0]!.partitionResponses[0]!.errorCode;
@@ -150,6 +150,17 @@ describe.each([
     expect(await samsa.records('reminders')).toMatchObject([{ partition: 1 }, { partition: 1 }]);
   });
 
+  test('a delay header is stored like any other, in a batch of any size', async () => {
+    await using samsa = await start({ kafkaVersion: '4.4', topics: { orders: 1 } });
+    const client = await connect(samsa);
+    const batches = [{}, { compression: 'gzip' }, { compression: 'gzip', valueBytes: 900_000 }] as const;
+    for (const batch of batches) {
+      expect(await produceWith(client, -1, { ...batch, header: 'samsa-delay-ms' })).toBe(ErrorCode.NONE);
+    }
+    const stored = await samsa.records('orders');
+    expect(stored.map(({ headers }) => String(headers['samsa-delay-ms']))).toEqual(batches.map(() => `${HOUR_MS}`));
+  });
+
   test('a worker has no backoff', async () => {
     await using samsa = await start({ kafkaVersion: '4.4' });
     const worker = samsa.queue('jobs', { retryDelayMs: 500 }).process(() => {});
@@ -166,17 +177,6 @@ test("a worker with defaults is warned as on Kafka 4.4, and its dead letters lac
   const [letter] = await broker.waitForRecords('dlq.jobs', 1, POLL_TIMEOUT_MS);
   expect(Object.values(letter!.headers).join()).not.toContain('out of tea');
 });
-
-test.each(['none', 'gzip'] as const)(
-  'a delay header fails with a finding, with compression %s',
-  async (compression) => {
-    await using broker = await startBroker({ kafkaVersion: '3.7', topics: { orders: 1 } });
-    const client = await connect(broker);
-    expect(await produceWith(client, -1, { compression, header: 'samsa-delay-ms' })).toBe(ErrorCode.INVALID_RECORD);
-    expect(await produceWith(client, -1, { compression, header: 'delay-ms' })).toBe(ErrorCode.NONE);
-    expect(await findingsOf(broker)).toEqual([expect.stringContaining('Kafka 3.7 would ignore samsa-delay-ms')]);
-  },
-);
 
 test.each([
   ['3.6', -1, ErrorCode.NOT_ENOUGH_REPLICAS],

@@ -38,6 +38,7 @@ import {
   validateTopicConfigs,
 } from '../config/topic-config.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
+import type { RecordRules } from '../log/appends/record-check.ts';
 import type { CleanerConfig } from '../log/compaction/log-cleaner.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import type { ControllerConfig } from '../metadata/controller-config.ts';
@@ -163,10 +164,15 @@ export class ConfigView {
     const { byOverrides } = this.#logConfigs;
     // Clients cache a schema ID forever, so a power failure must not make the registry issue it again.
     const own = topic === current.schemaRegistryTopic ? new Map([['flush.messages', '1'], ...overrides]) : overrides;
-    const config = getOrInsert(byOverrides, own, () => logConfigFor(current, own, this.#derivesMinIsr()));
+    const config = getOrInsert(byOverrides, own, () => this.#logConfigWith(own));
     // Like Apache Kafka, accept but ignore `remote.storage.enable` on internal topics.
     if (config.tiering === null || !staysLocal(topic)) return config;
-    return logConfigFor(current, new Map([...own, [REMOTE_STORAGE_ENABLE, 'false']]), this.#derivesMinIsr());
+    return this.#logConfigWith(new Map([...own, [REMOTE_STORAGE_ENABLE, 'false']]));
+  }
+
+  #logConfigWith(overrides: Configs): RecordRules['config'] {
+    const config = logConfigFor(this.current(), overrides, this.#derivesMinIsr());
+    return this.#dialect === undefined ? config : { ...config, ignoresScheduleHeaders: true };
   }
 
   #equivalents(topic: string): Configs {

@@ -1,14 +1,11 @@
 /** Refuses the writes that succeed in Samsa, and would not on a release of Apache Kafka. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { BatchView } from '../../../protocol/records/batch.ts';
-import { DELAY_HEADER, DELIVER_AT_HEADER, isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
 import type { InterceptedRequest } from '../../broker/dispatch/dispatcher.ts';
 import { isSchedulerRequest } from '../../broker/handlers/produce-extensions/scheduling.ts';
 import { configuredMinIsr } from '../../broker/metadata/control/topic-configs.ts';
-import { inlineRecords } from '../../common/records/inline.ts';
 import { failEntries } from '../faults/entry-errors.ts';
-import { isBefore, type ReleaseTable, versionOf } from './release-table.ts';
+import { isBefore, type ReleaseTable } from './release-table.ts';
 
 const ALL_IN_SYNC = -1;
 
@@ -24,7 +21,7 @@ export function refuseWrites(intercepted: InterceptedRequest, table: ReleaseTabl
     if (topic === undefined) continue;
     for (const { index: partition, records } of partitionData) {
       const error =
-        delayRefusal(records, table) ?? (needsFullMinIsr ? minIsrRefusal(intercepted, topic, partition) : undefined);
+        schedulerRefusal(records) ?? (needsFullMinIsr ? minIsrRefusal(intercepted, topic, partition) : undefined);
       if (error === undefined) continue;
       const failure = { target: { topic, partition }, error, applies: undefined };
       around(failEntries(intercepted, { api: 'Produce', partitions: [] }, failure));
@@ -32,24 +29,10 @@ export function refuseWrites(intercepted: InterceptedRequest, table: ReleaseTabl
   }
 }
 
-function delayRefusal(records: Buffer | null, table: ReleaseTable): KafkaError | undefined {
-  // Samsa's producer recognizes this error, as it does Kafka's.
-  if (isSchedulerRequest(records)) return new KafkaError('INVALID_RECORD', 'the base offset of a batch must be 0');
-  if (records === null || !hasScheduleHeader(records)) return undefined;
-  return new KafkaError(
-    'INVALID_RECORD',
-    `Kafka ${versionOf(table)} would ignore ${DELAY_HEADER} and ${DELIVER_AT_HEADER}, and deliver the record at once. ` +
-      'Remove the header, or choose no Kafka version if production runs Samsa',
-  );
-}
-
-function hasScheduleHeader(records: Buffer): boolean {
-  try {
-    for (const { headers } of inlineRecords(new BatchView(records))) if (headers.some(isScheduleHeader)) return true;
-  } catch {
-    // The batch is invalid, which the handler reports, or too large to decompress on the event loop.
-  }
-  return false;
+/** Samsa's producer recognizes this error, as it does Kafka's. */
+function schedulerRefusal(records: Buffer | null): KafkaError | undefined {
+  if (!isSchedulerRequest(records)) return undefined;
+  return new KafkaError('INVALID_RECORD', 'the base offset of a batch must be 0');
 }
 
 function minIsrRefusal({ broker }: InterceptedRequest, topic: string, partition: number): KafkaError | undefined {

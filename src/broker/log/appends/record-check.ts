@@ -12,7 +12,8 @@ import { InvalidRecordError, type RecordError } from './invalid-record-error.ts'
 import { SCHEDULE_HEADER_KEYS } from './scheduled-records.ts';
 
 export interface RecordRules {
-  readonly config: LogConfig;
+  /** A test broker that acts as Apache Kafka sets `ignoresScheduleHeaders`, and stores them like any other header. */
+  readonly config: LogConfig & { readonly ignoresScheduleHeaders?: true };
   readonly nowMs: number;
   /** The partition name, for error messages. */
   readonly name: string;
@@ -24,7 +25,7 @@ const MAX_RECORD_ERRORS = 1000;
 /**
  * Validates the structure, offsets, keys and timestamps. Like Kafka, corrects a wrong max timestamp in the header.
  * @param body the batch's decompressed records; omit it for an uncompressed batch
- * @returns whether a record has a schedule header
+ * @returns whether a record has a schedule header that takes effect
  * @throws INVALID_RECORD, INVALID_TIMESTAMP
  */
 export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer): boolean {
@@ -42,7 +43,9 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
     if (delta > highest) highest = delta;
     if (delta < lowest && delta !== absentDelta) lowest = delta;
     if (!cursor.hasKey) hasKeys = false;
-    if (cursor.hasHeaders && cursor.hasHeader(SCHEDULE_HEADER_KEYS)) hasScheduled = true;
+    if (cursor.hasHeaders && cursor.hasHeader(SCHEDULE_HEADER_KEYS)) {
+      hasScheduled = rules.config.ignoresScheduleHeaders !== true;
+    }
   }
 
   const { config, nowMs } = rules;
