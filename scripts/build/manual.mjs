@@ -19,7 +19,8 @@ To find a page that a message names, search this file for its path.
 
 `;
 /** The start of the package's README. It also tells that file from the clone's own. */
-const MARK = '<!-- npm pack has rewritten the links of this file, and restores them when it ends. -->\n';
+const MARK =
+  '<!-- npm pack has rewritten the links of this file. If it has left them in a clone, run `npm run postpack`. -->\n';
 
 const readme = join(root, 'README.md');
 const savedReadme = join(root, '.cache', 'README.md');

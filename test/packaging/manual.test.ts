@@ -31,6 +31,11 @@ test('links to the repository name files of the release, and the README has no o
   expect(docs['README.md']).not.toContain('MANUAL.md');
 });
 
+test('an interrupted npm pack has not left its README behind', () => {
+  const [mark] = packageDocs(undefined)['README.md'].split('\n');
+  expect(readFileSync(join(root, 'README.md'), 'utf8').split('\n')[0]).not.toBe(mark);
+});
+
 test('the manual has every page for users, with its code unchanged', () => {
   const manual = packageDocs(undefined)['MANUAL.md'];
   const pages = guides().filter((page) => !/^docs\/(maintainers\/|index\.md)/.test(page));
