@@ -18,6 +18,8 @@ def test_data_is_encoded_with_a_schema(samsa):
     assert tombstone.value is None
     with pytest.raises(SamsaError, match="cents"):
         samsa.produce("prices", {"cents": "many"}, value_schema=Schema(PRICE))
+    with pytest.raises(TypeError, match=r"pass Schema\(definition\)"):
+        samsa.produce("prices", {"cents": 250}, value_schema=PRICE)
 
 
 @pytest.mark.parametrize(

@@ -102,6 +102,8 @@ def encode_record(
 def encode_schema(schema: Schema | None) -> dict[str, Any] | None:
     if schema is None:
         return None
+    if not isinstance(schema, Schema):
+        raise TypeError(f"expected a samsa_kafka.Schema, not {type(schema).__qualname__}; pass Schema(definition)")
     return {"schemaType" if name == "schema_type" else name: value for name, value in vars(schema).items()}
 
 
