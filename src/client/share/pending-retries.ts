@@ -9,7 +9,7 @@ import type { Cluster } from '../cluster.ts';
 import { fromBrokers } from '../samsa/reports.ts';
 import { sendIfSupported } from '../samsa/send.ts';
 import { readAt } from './dead-letter-log.ts';
-import { deliveriesOf, unknown } from './deliveries.ts';
+import { type Deliveries, deliveriesOf, unknown } from './deliveries.ts';
 import type { QueueCounts } from './job-counts.ts';
 import { retryTopicOf } from './retry-topic.ts';
 
@@ -27,15 +27,18 @@ export interface RetryingMessage extends TopicPartition {
 /**
  * Lists the first of the jobs, each at the position of its original. Omits those that the user may not read.
  * @param partitions the counts of the queue's partitions
+ * @param deliveries what their leaders have reported, by partition name
  */
 export async function pendingRetries(
   cluster: Cluster,
   queue: string,
   partitions: readonly (TopicPartition & QueueCounts)[],
+  deliveries: ReadonlyMap<string, Deliveries>,
 ): Promise<RetryingMessage[]> {
   const retryTopic = retryTopicOf(queue);
   const counted = partitions.find(({ topic }) => topic === retryTopic);
-  const due = counted?.retrying ? await dueRetries(cluster, queue, counted).catch(unknown) : null;
+  const leader = counted && deliveries.get(partitionName(counted));
+  const due = leader && counted.retrying ? await dueRetries(cluster, queue, counted, leader).catch(unknown) : null;
   return [...(due ?? []), ...(await scheduledRetries(cluster, retryTopic))];
 }
 
@@ -48,9 +51,12 @@ async function scheduledRetries(cluster: Cluster, retryTopic: string): Promise<R
     .map(({ deliveries: deliveryCount, ...retry }) => ({ ...retry, deliveryCount, state: 'delayed' }));
 }
 
-async function dueRetries(cluster: Cluster, queue: string, counted: TopicPartition & QueueCounts) {
+async function dueRetries(cluster: Cluster, queue: string, counted: TopicPartition & QueueCounts, known: Deliveries) {
   const place = { topic: counted.topic, partition: counted.partition };
-  const leader = (await deliveriesOf(cluster, queue, [place], { asksStates: true })).get(partitionName(place));
+  // While no copy is being worked on, their states add nothing.
+  const isIdle = known.holders.length + known.delayed + known.retrying === 0;
+  const asked = isIdle ? undefined : await deliveriesOf(cluster, queue, [place], { asksStates: true });
+  const leader = asked === undefined ? known : asked.get(partitionName(place));
   if (leader === undefined) return [];
 
   let read = await readAt(cluster, { ...place, offset: Math.max(0, leader.startOffset) }, READ_LIMITS);

@@ -8,7 +8,7 @@ import type { Cluster } from '../cluster.ts';
 import { findGroup } from '../groups/groups.ts';
 import { describeConfigs } from '../resources/configs.ts';
 import { countDeadLetters } from './dead-letters.ts';
-import { unknown } from './deliveries.ts';
+import { type Deliveries, unknown } from './deliveries.ts';
 import { type CountCaveats, caveatsOf, countJobs, type QueueCounts, topicsInUse } from './job-counts.ts';
 import { pendingRetries, type RetryingMessage } from './pending-retries.ts';
 import { CONFIG_OF, isDeclaredQueue, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
@@ -45,9 +45,9 @@ export interface QueueState extends QueueCounts, CountCaveats {
  * its first worker.
  */
 export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
-  const state = await stateAtLeaders(cluster, groupId);
+  const { deliveries, ...state } = await stateAtLeaders(cluster, groupId);
   const isAllListed = (state.retrying ?? 0) <= state.deliveredOften.length;
-  const pending = isAllListed ? [] : await pendingRetries(cluster, groupId, state.partitions);
+  const pending = isAllListed ? [] : await pendingRetries(cluster, groupId, state.partitions, deliveries);
   const retrying = [...state.deliveredOften, ...pending].sort((a, b) => b.deliveryCount - a.deliveryCount);
   return { ...state, deliveredOften: retrying.slice(0, MAX_LISTED) };
 }
@@ -56,7 +56,11 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
  * Like `describeQueue`, but `deliveredOften` has only what the partition leaders report, in any order.
  * @param onlyTopic leaves out the queue's other topics, except for its retries
  */
-async function stateAtLeaders(cluster: Cluster, groupId: string, onlyTopic?: string): Promise<QueueState> {
+async function stateAtLeaders(
+  cluster: Cluster,
+  groupId: string,
+  onlyTopic?: string,
+): Promise<QueueState & { readonly deliveries: ReadonlyMap<string, Deliveries> }> {
   const group = await findGroup(cluster, groupId).catch(async (failure: unknown) => {
     const isMissing = failure instanceof KafkaError && failure.error === 'GROUP_ID_NOT_FOUND';
     if (isMissing && (await isDeclaredQueue(cluster, groupId))) return undefined;
@@ -110,6 +114,7 @@ async function stateAtLeaders(cluster: Cluster, groupId: string, onlyTopic?: str
       })),
     partitions,
     deliveredOften: often,
+    deliveries,
   };
 }
 
