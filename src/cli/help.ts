@@ -92,6 +92,10 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   'schema check': ['samsa schema check orders-value order.avsc'],
   'schema delete': ['samsa schema delete orders-value@2', 'samsa schema delete orders-value --permanent'],
+  'schema use': [
+    'samsa schema use payments payment.proto --proto-message shop.Payment',
+    'samsa schema use payments --none',
+  ],
   'schema compatibility': ['samsa schema compatibility orders-value full'],
   'config get': ['samsa config get topic orders', 'samsa config get broker 1 --all'],
   'config set': [

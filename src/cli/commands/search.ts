@@ -1,11 +1,11 @@
 /** Implements `--search`. As in the console, messages with a schema are searched as JSON. */
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { count } from '../../common/text/wording.ts';
+import { isUndecoded, needsPlainSchema } from '../../services/records/messages/undecoded.ts';
 import { filterOf, messageFilterOf } from '../../services/records/search/filter.ts';
 import { fieldsIn, operatorHints, ResultHints } from '../../services/records/search/hints.ts';
 import { plainSchemaHint } from '../../services/records/search/plain-schema-hint.ts';
 import { contentOf } from '../../services/records/search/searched-message.ts';
-import { isUndecoded, needsPlainSchema } from '../../services/schema-registry/undecoded.ts';
 import type { Schemas } from './schemas.ts';
 import type { Session } from './session.ts';
 

@@ -7,8 +7,7 @@ import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import type { MessageReader, ReadLimits } from '../../../client/consume/message-reader.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { type ConsumedMessage, keptBytes, type Message } from '../../../client/messages.ts';
-import { hasSavedChoice } from '../../schema-registry/saved-choice.ts';
-import { isBinary, isJsonObject, isPlainKey, mayBePlain } from '../../schema-registry/undecoded.ts';
+import { isBinary, isJsonObject, isPlainKey, mayBePlain } from '../../records/messages/undecoded.ts';
 import {
   changed,
   type DecodedMessage,
@@ -50,11 +49,8 @@ export function decoding(
   let lookup: Promise<boolean> | undefined;
   const hasPlainSchema = async (): Promise<boolean> => {
     if (isOff) return false;
-    lookup ??= hasSavedChoice(
-      client.cluster,
-      context.config.schemaRegistryTopic,
-      () => context.schemaRegistry(),
-      topic,
+    lookup ??= import('../../schema-registry/saved-choice.ts').then(({ hasSavedChoice }) =>
+      hasSavedChoice(client.cluster, context.config.schemaRegistryTopic, () => context.schemaRegistry(), topic),
     );
     return lookup;
   };

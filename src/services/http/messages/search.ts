@@ -5,12 +5,12 @@ import { type ConsumedMessage, keptBytes, messageBytes } from '../../../client/m
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
+import { isUndecoded, needsPlainSchema } from '../../records/messages/undecoded.ts';
 import { batchFilterOf, messageFilterOf } from '../../records/search/filter.ts';
 import { operatorHints, ResultHints } from '../../records/search/hints.ts';
 import { plainSchemaHint } from '../../records/search/plain-schema-hint.ts';
 import { type MatchResults, matchMessages } from '../../records/search/search-task.ts';
 import { type Content, contentOf } from '../../records/search/searched-message.ts';
-import { isUndecoded, needsPlainSchema } from '../../schema-registry/undecoded.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import type { Reservation } from '../server/admission.ts';
 import { detachTogether, NoMemory } from './message-memory.ts';

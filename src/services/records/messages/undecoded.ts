@@ -1,7 +1,7 @@
 /** Recognizes the messages whose fields a search cannot read, and those that may need a plain schema (ADR 0340). */
 import { isUtf8 } from 'node:buffer';
-import { Token } from '../../common/json/json-scanner.ts';
-import { type DecodedMessage, schemaMark } from './wire.ts';
+import { Token } from '../../../common/json/json-scanner.ts';
+import { type DecodedMessage, schemaMark } from '../../schema-registry/wire.ts';
 
 /** Tab, line feed, form feed, carriage return, and the escape that starts a terminal colour. */
 const CONTROLS_IN_TEXT = (1 << 9) | (1 << 10) | (1 << 12) | (1 << 13) | (1 << 27);
