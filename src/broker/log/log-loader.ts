@@ -749,7 +749,9 @@ class LogLoader {
     // The metadata log and durable logs are flushed with every change, but their offsets are stored only every few seconds.
     const { refusesDamage = false, config } = this.#options;
     const isDurable = refusesDamage || config.flushMessages === 1;
-    const isCorrupt = isDurable && found.length > 0 && !(await mayBeUnwritten(segment, found[0]!));
+    // The metadata log can start a segment while the previous one is still being flushed, so any of them can be torn.
+    const isTornSegment = refusesDamage && found[0]?.end === end && (await isTornEnd(segment, at.position));
+    const isCorrupt = isDurable && found.length > 0 && !isTornSegment && !(await mayBeUnwritten(segment, found[0]!));
     if (isCorrupt && refusesDamage) throw this.#refusal(fault, at.offset, where);
 
     if (isCorrupt || this.#decide(fault, at.offset, where) === 'hole') {

@@ -343,6 +343,32 @@ describe('recovery', () => {
       expect((await reopen({ wasCleanlyClosed: true })).damagedFrom).toBeUndefined();
     });
 
+    describe('after a reboot, if refusesDamage is set and a segment follows an unflushed batch', () => {
+      async function reopenAfter(spoil: (bytes: Buffer) => Buffer, options = {}) {
+        const written = [batch(['first']), batch(['v'.repeat(2000)])];
+        const { log, fs, reopen } = await openLog();
+        for (const each of written) await append(log, each);
+        await log.abandon();
+        await fs.writeFile(LAST, spoil(await fs.readFile(LAST)));
+        await fs.writeFile(`${DIRECTORY}/00000000000000000002.log`, batch(['last'], { baseOffset: 2 }));
+        return reopen({ refusesDamage: true, ...options });
+      }
+      const tear = (bytes: Buffer) => bytes.subarray(0, 1024);
+
+      it('truncates the log if the power failed before all of the batch was written', async () => {
+        expect(await readAll(await reopenAfter(tear))).toEqual([[0, 'first']]);
+      });
+
+      it('fails if that batch was committed', async () => {
+        await expect(reopenAfter(tear, { committedOffset: 1 })).rejects.toThrow('damaged at offset 1');
+      });
+
+      it('fails if a flipped bit in its length only makes it look incomplete', async () => {
+        const lengthen = (bytes: Buffer) => changed(bytes, batch(['first']).length + 10);
+        await expect(reopenAfter(lengthen)).rejects.toThrow('damaged at offset 1');
+      });
+    });
+
     describe('after a reboot, if refusesDamage is set and intact batches follow an unflushed one', () => {
       async function reopenAfter(spoil: (bytes: Buffer, start: number, end: number) => unknown) {
         const { log, fs, reopen } = await openLog();
