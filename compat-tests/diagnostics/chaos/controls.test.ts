@@ -45,7 +45,7 @@ function projectOf(design: string, version: Version, line = '', env = {}): Proje
 }
 
 function sql(statement: string): string {
-  const rows = `sqlite3.connect('deadlines.db', 60, isolation_level=None).execute('${statement}')`;
+  const rows = `sqlite3.connect('deadlines.db', timeout=60, isolation_level=None).execute('${statement}')`;
   return `python -c "import sqlite3, time; [print(*row, sep='|') for row in ${rows}]"`;
 }
 

@@ -22,7 +22,7 @@ const ORDERS = ordersWith('ada created', 'ada shipped', 'bob created', 'eve crea
 const COMPACTED = { configs: { 'cleanup.policy': 'compact' } };
 const CUSTOMERS = ['ada', 'bob', 'eve'].map((key, index) => ({ key, value: String(index + 1) }));
 const sql = (statement: string): string =>
-  `python -c "import sqlite3; print(*sqlite3.connect('shop.db', 60, isolation_level=None).execute('${statement}'), sep='\\n')"`;
+  `python -c "import sqlite3; print(*sqlite3.connect('shop.db', timeout=60, isolation_level=None).execute('${statement}'), sep='\\n')"`;
 const DATABASE = { before: `rm -f shop.db*; ${sql('CREATE TABLE orders (id, status, UNIQUE (id, status))')}` };
 const STATE = { ...DATABASE, state: sql('SELECT * FROM orders') };
 const API = { topics: [], drive: `curl -fsS localhost:$PORT -d '{"item":"tea-'$CHAOS_REQUEST'"}'` };

@@ -20,7 +20,7 @@ const ORDERS = Array.from({ length: 8 }, (_, index) => ({
   value: { json: { id: `order-${index}`, cents: 450 + 110 * index } },
 }));
 const python = (code: string): string =>
-  `python -c "import json, sqlite3, time; db = sqlite3.connect('shop.db', 60); ${code}"`;
+  `python -c "import json, sqlite3, time; db = sqlite3.connect('shop.db', timeout=60); ${code}"`;
 const rowsIn = (table: string): string =>
   python(`[print(*row, sep='|') for row in db.execute('SELECT * FROM ${table}')]`);
 const RESET = `rm -f shop.db*; ${python("db.executescript('CREATE TABLE invoices (id, order_id UNIQUE); CREATE TABLE failed (payload); CREATE TABLE totals AS SELECT 0 AS cents')")}`;
