@@ -639,6 +639,12 @@ const diagnostics: Suites = {
     tier: 'nightly',
     files: ['diagnostics/chaos/batches.test.ts'],
   },
+  'chaos-deliveries': {
+    does: '`samsa chaos` finds the bugs that need other batches, passes an uploader, and takes no for an answer',
+    tier: 'nightly',
+    files: ['diagnostics/chaos/deliveries.test.ts'],
+    short: '--short',
+  },
   'chaos-verdicts': {
     does: 'no bug hides behind an excuse of `samsa chaos`, or behind a line that it advises',
     tier: 'nightly',

@@ -1,8 +1,10 @@
 import { count } from '../common/text/wording.ts';
 import { inShard, plan, replay, type Trial } from './faults/plan.ts';
+import { delivered } from './input/input.ts';
 import { type Setup, splitIgnore } from './options.ts';
 import { countItems, fieldsOf, isRecord, isWithin } from './outputs/item.ts';
 import { ignoredPaths } from './outputs/scope.ts';
+import { withRebatchedRun } from './reference/batches.ts';
 import { runControl, type Suspects } from './reference/control.ts';
 import {
   confirmReference,
@@ -38,7 +40,8 @@ export const NO_RESULTS: Results = { properties: [], warnings: [], excused: [], 
  * - The reference is what the application does and writes in runs without faults.
  * - A trial is one fault at one moment, such as SIGKILL after the first offset commit.
  * - A control is a run that matches a failed one in everything but the fault.
- * - A wave is a part of the input that is released at once. A driven request is one execution of the `--drive` command.
+ * - A wave is a part of the input that is released at once. A delivery is another way to divide the records into waves.
+ * - A driven request is one execution of the `--drive` command.
  * - An item is one unit of output: a record, a database row or an API call.
  * - A difference from the reference is excused if it does not count as a bug.
  */
@@ -153,6 +156,7 @@ export class Campaign {
 
   /** Judges a run. Before a failure or a question counts, runs without faults must show that it does not occur anyway. */
   async #judge(outcome: RecordedOutcome, initial: Reference) {
+    const { trial, evidence, conditions } = outcome;
     let reference = initial;
     const setup = this.#setup;
     const against = (outputs: Reference['outputs']) => resultOf(outcome, outputs, setup.flags);
@@ -166,15 +170,23 @@ export class Campaign {
     }
 
     // The output of an application that did not finish is not judged, so its control only has to finish.
-    const suspects = (): Suspects => (outcome.evidence?.isUnfinished ? new Map() : suspectOutputs(result));
-    // A value or an order may have agreed so far by chance.
-    if ([...suspects().values()].some((kinds) => kinds.length === 0 || kinds.includes('unexpected'))) {
+    const suspects = (): Suspects => (evidence?.isUnfinished ? new Map() : suspectOutputs(result));
+    const isRebatched = trial.fault === 'rebatch';
+    if (isRebatched && evidence !== undefined && suspects().size > 0) {
+      reference = this.#adopt(withRebatchedRun(reference, evidence.outputs));
+      result = against(reference.outputs);
+    } else if ([...suspects().values()].some((kinds) => kinds.length === 0 || kinds.includes('unexpected'))) {
+      // A value or an order may have agreed so far by chance.
       setup.onProgress('Running without faults again, to find out whether values change by themselves');
       reference = this.#adopt(await confirmReference(setup, reference));
       result = against(reference.outputs);
     }
     if (preventsPass(result)) {
-      reference = this.#adopt(await runControl(setup, reference, outcome.conditions, suspects()));
+      // If the delivery is the fault, the control gets the waves of the reference, and otherwise those of the run.
+      const waves = isRebatched ? reference.waves : delivered(reference.waves, trial.delivery);
+      const schedule = isRebatched ? { ...conditions.schedule, releasesMs: [] } : conditions.schedule;
+      const { outputs } = await runControl(setup, { ...reference, waves }, { ...conditions, schedule }, suspects());
+      reference = this.#adopt({ ...reference, outputs });
       result = against(reference.outputs);
     }
     return result;

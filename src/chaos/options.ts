@@ -34,6 +34,7 @@ export const QUESTIONS = [
   'overwritten',
   'interleaved',
   'retried',
+  'batched',
 ] as const;
 
 export type Problem = (typeof PROBLEMS | typeof QUESTIONS)[number];
@@ -73,6 +74,8 @@ export interface ChaosFlags {
   readonly strict?: boolean;
   /** Each is `PROBLEM` or `PROBLEM:FAULT`, optionally followed by `in OUTPUT`. */
   readonly accept?: readonly string[];
+  /** Answers questions with no. The entries are like those of `accept`. */
+  readonly reject?: readonly string[];
   readonly skip?: readonly string[];
   readonly runs?: number;
   /** `INDEX/COUNT`, counting from 1. */
@@ -155,6 +158,11 @@ export function parseAccept(entry: string) {
   return { problem, fault, output };
 }
 
+/** Whether an entry of `accept` or `reject` names a problem, for any fault or output. */
+export function namesProblem(entries: readonly string[] | undefined, problem: Problem): boolean {
+  return entries?.some((entry) => parseAccept(entry).problem === problem) ?? false;
+}
+
 /** Formats an option that takes a list, as a line of the file. */
 export function listLine(option: string, entries: readonly string[]): string {
   const quoted = [...new Set(entries)].map((entry) => (/[,[\]{}#]|:( |$)/.test(entry) ? JSON.stringify(entry) : entry));
@@ -164,6 +172,11 @@ export function listLine(option: string, entries: readonly string[]): string {
 /** Formats lines that the user can copy into the file. */
 export function linesToAdd(...lines: readonly string[]): string {
   return [`Add to ${CONFIG_FILE}:`, '', ...lines].join('\n');
+}
+
+/** Formats the lines for both answers to a question, each of which replaces any line of its option. */
+export function bothAnswers(yes: readonly string[], no: string): string {
+  return [`To answer no, set in ${CONFIG_FILE}:`, '', no, '', 'To answer yes, set:', '', ...yes].join('\n');
 }
 
 /** Expands tabs, such as those of a Java stack trace, which would otherwise be escaped as control characters. */

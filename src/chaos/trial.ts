@@ -3,6 +3,7 @@ import { nextIteration, sleep } from '../common/async/sleep.ts';
 import { INJECT } from './faults/faults.ts';
 import type { Trial } from './faults/plan.ts';
 import { NOT_REACHED } from './faults/steps.ts';
+import { delivered } from './input/input.ts';
 import type { Journal } from './journal.ts';
 import { type Setup, UntestableError } from './options.ts';
 import { endOf } from './processes/application.ts';
@@ -44,7 +45,7 @@ export interface RecordedOutcome extends Outcome {
 }
 
 export function runTrial(setup: Setup, reference: Reference, trial: Trial): Promise<RecordedOutcome> {
-  return Run.of(setup, reference, reference.waves, async (run) => {
+  return Run.of(setup, reference, delivered(reference.waves, trial.delivery), async (run) => {
     const { notes, history, journal } = run;
     const obstacle = await INJECT[trial.fault](run, trial, reference);
     const outcome = { trial, notes, journal, timeline: history.timeline };

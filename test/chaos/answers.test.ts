@@ -1,9 +1,11 @@
 import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { valuesIn } from '../../src/chaos/outputs/expected.ts';
 import { type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
 import { outputNameOf } from '../../src/chaos/outputs/output-name.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
 import { call, expecting, inTopic, record, verdict } from './items.ts';
+import { called, commit, fetch, history } from './timelines.ts';
 
 const IDS = ['order-1', 'order-2', 'order-3'];
 const orders = inTopic('orders', ...IDS.map((id) => record(null, { id, cents: 450 })));
@@ -129,4 +131,71 @@ test('a binary dead letter is matched by the strings in it', () => {
     verdict([expecting(invoices)], [...inTopic('orders', ...encoded), ...inTopic('dlq', letter), ...invoices.slice(1)])
       .status;
   expect(encoded.map(statusWith)).toEqual(['passed', 'failed', 'failed']);
+});
+
+describe('a dead letter', () => {
+  const letter = inTopic('orders.dlq', orders[0]!);
+  const release = call('POST /releases', { id: 'order-1', cents: 450 });
+  const cancelled = inTopic('invoices', record('order-1', { orderId: 'order-1', status: 'cancelled' }));
+  const failedCharge = history(fetch(0, 2), called('HTTP 500', charges[0]!), commit(3));
+
+  test.each([[[]], [['POST /releases']]])('does not excuse a different output, with dead-letters: %j', (declared) => {
+    const items = [...orders, release, ...charges.slice(1), ...cancelled, ...invoices.slice(1)];
+    const facts = { ...failedCharge, deadLetterOutputs: declared };
+    expect(verdict([expecting(charges), expecting(invoices)], items, facts)).toMatchObject({
+      status: 'failed',
+      summary: '1 record changed in value.status',
+      likelyMistake: expect.stringContaining('taken for a final answer'),
+    });
+  });
+
+  test('does not excuse an extra output', () => {
+    const { question } = verdict(
+      [expecting(charges)],
+      [...orders, ...letter, call('POST /refunds'), ...charges.slice(1)],
+    );
+    expect(lastLine(question)).toBe('accept: [unexpected in POST /refunds]');
+  });
+
+  test('excuses a row that lacks its update, but not a row with another value', () => {
+    const updates = inTopic('orders', record('ada', 'created'), record('ada', 'shipped'));
+    const leaving = (state: string) =>
+      verdict([expecting(rowsOf('ada|shipped'))], [...updates, ...inTopic('dlq', updates[1]!), ...rowsOf(state)])
+        .status;
+    expect([leaving('ada|created'), leaving('ada|void')]).toEqual(['passed', 'failed']);
+  });
+});
+
+describe('the line for no', () => {
+  const extra = call('POST /alerts');
+  const puts = ['paid', 'shipped'].map((status) => call('PUT /status', { status }));
+  const retries = inTopic('retries', orders[0]!);
+  const list = (...words: string[]) => rowsOf(JSON.stringify(words.map((word) => ({ word }))));
+
+  test.each<[string, Item[][], Item[], object, string]>([
+    ['a possible dead letter', [charges], [...inTopic('failed', orders[0]!), ...charges.slice(1)], {}, 'lost'],
+    ['an unmatched letter', [charges], [...inTopic('dlq', record(null, 'oops')), ...charges.slice(1)], {}, 'lost'],
+    ['a skipped update', [puts], puts.slice(1), {}, 'lost'],
+    ['unseen input', [charges], charges.slice(1), { mayStillSend: true }, 'lost'],
+    ['a retry topic', [charges, retries], charges, { readTopics: new Set(['orders', 'retries']) }, 'lost'],
+    ['output after an error', [charges], [...charges, extra], having('call-failed'), 'unexpected'],
+    ['a shifted total', [rowsOf('seen|2')], rowsOf('seen|3'), having('bad-record'), 'changed'],
+    ['an overwritten row', [rowsOf('ada|paid')], rowsOf('ada|void'), having('two-instances'), 'changed'],
+    ['the order of a list', [list('x', 'y')], list('y', 'x'), {}, 'stale'],
+  ])('turns the question about %s into a failure that shows the difference', (_, outputs, written, facts, problem) => {
+    const reference = outputs.map((items) => expecting(items));
+    const judged = (flags = {}) => verdict(reference, [...orders, ...written], facts, flags, [fetch(0, 2)]);
+    const { status, question } = judged();
+    expect(status).toBe('undecided');
+
+    const result = judged(parse(/^reject: .*/m.exec(question!)![0]));
+    expect(result).toMatchObject({ status: 'failed', problem, question: null, timeline: ['Fetch'] });
+    expect([...result.missing, ...result.unexpected, ...result.reorderings]).not.toEqual([]);
+  });
+
+  test('leaves another question about that output to its yes', () => {
+    const items = [...orders, ...inTopic('dlq', record(null, 'oops')), ...charges.slice(1)];
+    const flags = { reject: ['lost in POST /charges'], accept: ['unmatched-letter in dlq'] };
+    expect(verdict([expecting(charges)], items, {}, flags).status).toBe('passed');
+  });
 });

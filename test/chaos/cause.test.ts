@@ -170,3 +170,15 @@ test('an abandoned batch names the default of kafkajs that commits it', () => {
   const facts = history(BOTH, 'terminated', commit(2), 'exited', 'restarted');
   expect(verdict(billing, withoutAda, facts).likelyMistake).toContain('eachBatchAutoResolve: false');
 });
+
+test.each<[Cause, string, Step[]]>([
+  ['crashOnRedelivery', 'exits at the same records', [BOTH, 'restarted', BOTH, 'exited']],
+  ['unknown', 'exits before it fetches', [BOTH, 'restarted', BOTH, 'exited', 'restarted', 'exited']],
+  ['unknown', 'gets further each time', [BOTH, 'restarted', BOTH, commit(1), 'exited']],
+  ['unknown', 'stalls', [BOTH, 'restarted', BOTH, 'stalled']],
+])('an application that never finishes has the cause %s if it %s', (cause, _, steps) => {
+  const crash = { fetched: new Map([['orders-0', 2]]), committed: new Map(), resumed: new Map([['orders-0', 0]]) };
+  const result = verdict(billing, withoutAda, { ...history(...steps), crash, isUnfinished: true, stall: 'stuck' });
+  expect(nameOf(result)).toBe(cause);
+  expect(result.likelyMistake?.includes('--timeout')).toBe(cause === 'unknown');
+});

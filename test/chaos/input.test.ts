@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest';
-import { evenWaves, startsWithBatch, type Wave, wavesOf, withFullFirstBatch } from '../../src/chaos/input/input.ts';
+import {
+  delivered,
+  evenWaves,
+  otherDeliveries,
+  startsWithBatch,
+  type Wave,
+  wavesOf,
+  withFullFirstBatch,
+} from '../../src/chaos/input/input.ts';
 
 const records = [...'aaaabbb'].map((topic, index) => ({
   topic,
@@ -9,10 +17,24 @@ const records = [...'aaaabbb'].map((topic, index) => ({
   headers: {},
   timestamp: undefined,
 }));
-const valuesOf = (waves: Wave[]) => waves.map((wave) => wave.records.map(({ value }) => value).join(' '));
+const valuesOf = (waves: readonly Wave[]) => waves.map((wave) => wave.records.map(({ value }) => value).join(' '));
 
 test('every topic has input before, during and after a fault', () => {
   expect(valuesOf(wavesOf(records, []))).toEqual(['a0 a1 b4', 'a2 b5', 'a3 b6']);
+});
+
+test('other deliveries keep the order of the waves', () => {
+  const waves = wavesOf(records, []);
+  expect(valuesOf(delivered(waves, 'at-once'))).toEqual(['a0 a1 b4 a2 b5 a3 b6']);
+  expect(valuesOf(delivered(waves, 'one-by-one'))).toEqual(['a0', 'a1', 'b4', 'a2', 'b5', 'a3', 'b6']);
+});
+
+test.each([
+  [1, []],
+  [3, ['at-once']],
+  [4, ['at-once', 'one-by-one']],
+])('%i records get only the deliveries that form other batches', (count, deliveries) => {
+  expect([...otherDeliveries(wavesOf(records.slice(0, count), [])).keys()]).toEqual(deliveries);
 });
 
 test('a large input is split evenly, and in order', () => {

@@ -14,6 +14,7 @@ const pipeline: Profile = {
   requests: false,
   json: false,
   backlog: false,
+  deliveries: new Map(),
   lacksTombstones: true,
   cluster: false,
   dependencies: [],
@@ -133,4 +134,33 @@ test('no tombstone is sent if every input topic has one among its declared recor
   const faultsOf = (profile: Profile) => plan(profile).map(({ fault }) => fault);
   expect(faultsOf(pipeline)).toContain('tombstone');
   expect(faultsOf({ ...pipeline, lacksTombstones: false })).not.toContain('tombstone');
+});
+
+const rebatched: Profile = {
+  ...pipeline,
+  deliveries: new Map([
+    ['at-once', 1],
+    ['one-by-one', 8],
+  ]),
+};
+
+test('each other delivery runs without a crash, and then with one around a commit in its middle', () => {
+  expect(idsOf(rebatched).filter((id) => !idsOf(pipeline).includes(id))).toEqual([
+    'rebatch:at-once:1',
+    'rebatch:one-by-one:1',
+    'kill:after-commit:1@at-once',
+    'kill:before-commit:1@at-once',
+    'kill:after-commit:5@one-by-one',
+    'kill:before-commit:5@one-by-one',
+  ]);
+  expect(idsOf(rebatched, { skip: ['rebatch'] })).toEqual(idsOf(pipeline));
+});
+
+test('the ID of a trial replays its delivery', () => {
+  for (const trial of plan(rebatched, { runs: 80 })) {
+    checkTrialId(trial.id);
+    expect(trialOf(rebatched, trial.id)).toEqual(trial);
+  }
+  expect(() => checkTrialId('kill:after-commit:1@sideways')).toThrow('is invalid');
+  expect(() => trialOf(pipeline, 'kill:after-commit:1@at-once')).toThrow('does not apply');
 });

@@ -102,6 +102,16 @@ def cancels(order):
         retry(call, "POST", f"{path}/{'cancel' if is_buggy else 'capture'}", {}, order["id"])
 
 
+def compensates(order):
+    """The buggy version takes any failed charge for a decline. Its compensating call has the whole input, like a dead letter."""
+    if not is_buggy:
+        retry(charge, order)
+    elif not charge(order):
+        retry(call, "POST", "/releases", order, order["id"])
+        return send("events", {"orderId": order["id"], "status": "cancelled"})
+    send("events", {"orderId": order["id"], "status": "paid"})
+
+
 def orphan_id(order):
     new_id = str(uuid.uuid4())
     stored_id = store_invoice(order, new_id)

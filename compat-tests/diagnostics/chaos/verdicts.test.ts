@@ -57,6 +57,12 @@ const SERVICES: Record<string, Service> = {
     cause: targeted ? /connection error may be swallowed/ : /^An HTTP error is taken for a success/,
   },
   cancels: { fault: FAILED_CALL, problem: 'changed' },
+  compensates: {
+    config: { 'dead-letters': ['POST /releases'] },
+    fault: FAILED_CALL,
+    problem: 'changed',
+    cause: /taken for a final answer/,
+  },
   'orphan-id': {
     config: { api: undefined, state: rowsIn('invoices') },
     fault: 'hold-output:before-produce:1',

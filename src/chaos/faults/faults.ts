@@ -296,6 +296,12 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     return undefined;
   },
 
+  rebatch: async (run, { moment }) => {
+    if (!(await run.warmUp())) return NOT_REACHED;
+    await run.act(`the input arrives ${MOMENTS[moment].text}`, 'rebatched');
+    return undefined;
+  },
+
   backlog: async (run, { moment }, { sample }) => {
     const { input, network, setup, timing } = run;
     const isInWaves = moment === 'in-waves';

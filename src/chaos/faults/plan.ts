@@ -1,5 +1,6 @@
 /** Chooses the faults to try, from the requests that the application sent in the reference runs. */
 
+import type { Delivery } from '../input/input.ts';
 import { type ChaosFlags, parseAccept, UntestableError } from '../options.ts';
 import { type DistinctCall, nthCall } from '../reference/calls.ts';
 import type { DependencyProfile, Profile } from '../reference/profile.ts';
@@ -31,6 +32,8 @@ export const MOMENTS = {
   'whole-input': { steps: [], isAfter: false, text: 'using the whole input' },
   'in-waves': { steps: [], isAfter: false, text: 'using the whole input in quick waves' },
   'mid-input': { steps: [], isAfter: false, text: 'in the middle of its input' },
+  'at-once': { steps: [], isAfter: false, text: 'as one backlog' },
+  'one-by-one': { steps: [], isAfter: false, text: 'one record at a time' },
 } as const satisfies Record<string, Moment>;
 
 interface Fault {
@@ -64,6 +67,7 @@ const FAULTS = {
   tombstone: { text: 'send a tombstone', needs: ['records', 'lacksTombstones'] },
   'empty-object': { text: 'send a record without fields', needs: ['json'] },
   'repeat-input': { text: 'send a record twice', needs: ['records'] },
+  rebatch: { text: 'deliver its input', needs: [] },
   backlog: { text: 'build up a backlog,', needs: ['backlog'] },
   'busy-rebalance': { text: 'rebalance its group while records arrive,', needs: ['backlog', 'group'] },
 } as const satisfies Record<string, Fault>;
@@ -119,6 +123,8 @@ const KINDS: readonly (readonly [FaultName, MomentName, isDefault?: (profile: Pr
   ['backlog', 'whole-input'],
   ['backlog', 'in-waves'],
   ['busy-rebalance', 'whole-input'],
+  ['rebatch', 'at-once'],
+  ['rebatch', 'one-by-one'],
 ];
 
 /**
@@ -132,7 +138,7 @@ const COUNTERPARTS: readonly (readonly string[])[] = [
 
 /** One fault at one moment. */
 export interface Trial {
-  /** For `--replay`, such as `kill:after-commit:1` or `refuse-once:before-produce:1:invoices`. */
+  /** For `--replay`, such as `kill:after-commit:1`, `kill:after-commit:1@at-once` or `refuse-once:before-produce:1:invoices`. */
   readonly id: string;
   readonly description: string;
   readonly fault: FaultName;
@@ -143,12 +149,15 @@ export interface Trial {
   readonly dependency: DependencyProfile | undefined;
   /** The API call that triggers the fault. */
   readonly call?: DistinctCall | undefined;
+  /** Undefined if the input arrives as in the reference. */
+  readonly delivery?: Delivery | undefined;
 }
 
 /**
  * Plans the runs. By default, each fault is injected at the first matching request, which occurs however the client
  * batches its records, or at each distinct API call. Further runs target later topics, and kill the application in the
- * middle of its work. With `runs`, the plan continues with the non-default faults, and then with later requests.
+ * middle of its work, also when its input arrives in other batches. With `runs`, the plan continues with the non-default
+ * faults, and then with later requests.
  */
 export function plan(profile: Profile, { runs, skip = [] }: Pick<ChaosFlags, 'runs' | 'skip'> = {}): Trial[] {
   const round = (isDefault: boolean): Trial[] =>
@@ -164,14 +173,27 @@ export function plan(profile: Profile, { runs, skip = [] }: Pick<ChaosFlags, 'ru
     .filter(({ fault }) => fault === 'hold-output' || fault === 'refuse-writes')
     .flatMap((trial) => trial.targets.slice(1).map(({ topic }) => at(trial, 1, topic)));
   const trials = [...first, ...laterTopics, ...middle.map((trial) => at(trial, Math.floor(countOf(trial) / 2) + 1))];
+  const crashes = skip.includes('rebatch') ? [] : crashesInOtherBatches(first, profile);
+  trials.push(...crashes.map((trial) => at(trial, Math.floor(profile.deliveries.get(trial.delivery!)! / 2) + 1)));
   if (runs === undefined) return trials;
   trials.push(...others);
   for (let index = 1; trials.length > 0 && trials.length < runs; index++) {
     // Multiples of the golden ratio fill an interval evenly.
     const share = (index * 0.618034) % 1;
-    trials.push(...[...first, ...others].map((trial) => at(trial, Math.floor(share * countOf(trial)) + trial.nth)));
+    trials.push(
+      ...[...first, ...others, ...crashes].map((trial) => at(trial, Math.floor(share * countOf(trial)) + trial.nth)),
+    );
   }
   return trials.slice(0, runs);
+}
+
+/** The batches decide what a commit covers, so the crashes around a commit are repeated with each delivery. */
+function crashesInOtherBatches(trials: readonly Trial[], { commits, deliveries }: Profile): Trial[] {
+  const steps: readonly Step[] = commits ? ['commit', 'transaction'] : ['produce', 'fetch'];
+  const crashes = trials.filter(
+    ({ fault, targets }) => fault === 'kill' && targets.some(({ step }) => steps.includes(step)),
+  );
+  return [...deliveries.keys()].flatMap((delivery) => crashes.map((trial) => ({ ...trial, delivery })));
 }
 
 /**
@@ -188,9 +210,9 @@ export function inShard(trials: readonly Trial[], shard = '1/1'): Trial[] {
   return trials.filter((trial) => kinds.indexOf(kindOf(trial)) % count === index - 1);
 }
 
-/** Throws if `--accept` or `--skip` names a fault that does not exist. */
-export function checkFaultNames({ accept = [], skip = [] }: ChaosFlags): void {
-  const unknown = [...accept.flatMap((each) => parseAccept(each).fault ?? []), ...skip].find(
+/** Throws if `--accept`, `--reject` or `--skip` names a fault that does not exist. */
+export function checkFaultNames({ accept = [], reject = [], skip = [] }: ChaosFlags): void {
+  const unknown = [...[...accept, ...reject].flatMap((each) => parseAccept(each).fault ?? []), ...skip].find(
     (name) => !Object.hasOwn(FAULTS, name),
   );
   if (unknown === undefined) return;
@@ -202,7 +224,8 @@ export function checkFaultNames({ accept = [], skip = [] }: ChaosFlags): void {
 /** Throws if `id` is not the ID of a trial, whatever the application. */
 export function checkTrialId(id: string): void {
   const kinds = KINDS.map(([fault, moment]) => `${fault}:${moment}`);
-  if (kinds.includes(/^([^:]*:[^:]*):[1-9]\d{0,8}(:[^:]+)?$/.exec(id)?.[1] ?? '')) return;
+  const inWaves = id.replace(/^(kill:.*)@(at-once|one-by-one)$/, '$1');
+  if (kinds.includes(/^([^:]*:[^:]*):[1-9]\d{0,8}(:[^:@]+)?$/.exec(inWaves)?.[1] ?? '')) return;
   throw new UntestableError(`--replay ${id} is invalid. Use one of ${kinds.map((kind) => `${kind}:N`).join(', ')}`);
 }
 
@@ -215,15 +238,24 @@ export function replay(profile: Profile, id: string, runs = 8): Trial[] {
 }
 
 export function trialOf(profile: Profile, id: string): Trial {
-  const [fault, moment, nth, target] = id.split(':');
+  const [inWaves = '', deliveryName] = id.split('@');
+  const [fault, moment, nth, target] = inWaves.split(':');
+  const delivery = deliveryNamed(deliveryName, profile);
   const moments = [moment, ...(COUNTERPARTS.find((pair) => pair.includes(moment!)) ?? [])];
   const found = moments
     .flatMap((each) => firstRound(profile).filter((trial) => trial.fault === fault && trial.moment === each))
     .find(({ targets, dependency }) =>
       [undefined, dependency?.port.toString(), ...targets.map(({ topic }) => topic)].includes(target),
     );
-  if (found === undefined) throw new UntestableError(`--replay ${id} does not apply to this application or platform`);
-  return at(found, Number(nth), found.dependency === undefined ? target : undefined);
+  if (found === undefined || delivery !== deliveryName) {
+    throw new UntestableError(`--replay ${id} does not apply to this application or platform`);
+  }
+  const kind = delivery === undefined ? found : { ...found, delivery };
+  return at(kind, Number(nth), found.dependency === undefined ? target : undefined);
+}
+
+function deliveryNamed(name: string | undefined, { deliveries }: Profile): Delivery | undefined {
+  return deliveries.keys().find((delivery) => delivery === name);
 }
 
 function firstRound(profile: Profile, kinds = KINDS): Trial[] {
@@ -232,9 +264,11 @@ function firstRound(profile: Profile, kinds = KINDS): Trial[] {
     const { needs }: Fault = FAULTS[fault];
     const step = steps.find((each) => takes(profile, each));
     if ((step === undefined && steps.length > 0) || !needs.every((need) => profile[need])) return [];
+    const delivery = deliveryNamed(moment, profile);
+    if (fault === 'rebatch' && delivery === undefined) return [];
     const targets = profile.steps.filter((taken) => taken.step === step);
     return dependenciesFor(fault, moment, profile).flatMap((dependency) =>
-      firstTrialsOf({ fault, moment, targets, dependency }),
+      firstTrialsOf({ fault, moment, targets, dependency, delivery }),
     );
   });
 }
@@ -251,7 +285,7 @@ function dependenciesFor(fault: FaultName, moment: MomentName, { dependencies }:
   return affects === undefined ? [undefined] : dependencies.filter(affects);
 }
 
-type Kind = Pick<Trial, 'fault' | 'moment' | 'targets' | 'dependency'>;
+type Kind = Pick<Trial, 'fault' | 'moment' | 'targets' | 'dependency' | 'delivery'>;
 
 /** Undefined unless the fault is triggered by an API call. */
 function callsFor({ moment, dependency }: Kind): readonly DistinctCall[] | undefined {
@@ -271,15 +305,18 @@ function firstTrialsOf(kind: Kind): Trial[] {
 }
 
 function at(kind: Kind, nth: number, topic?: string): Trial {
-  const { fault, moment, targets, dependency } = kind;
+  const { fault, moment, targets, dependency, delivery } = kind;
   const call = nthCall(callsFor(kind) ?? [], nth);
   const which = [nth, topic && `to ${topic}`, call && `(${call.route})`].filter(Boolean).join(' ');
   const when = MOMENTS[moment].text.replace('#', () => which);
+  const id = [fault, moment, nth, topic ?? dependency?.port].filter(Boolean).join(':');
+  const description = `${FAULTS[fault].text} ${when}${dependency ? `, on port ${dependency.port}` : ''}`;
+  const addsDelivery = delivery !== undefined && delivery !== moment;
 
   return {
     ...kind,
-    id: [fault, moment, nth, topic ?? dependency?.port].filter(Boolean).join(':'),
-    description: `${FAULTS[fault].text} ${when}${dependency ? `, on port ${dependency.port}` : ''}`,
+    id: addsDelivery ? `${id}@${delivery}` : id,
+    description: addsDelivery ? `${description}, with its input ${MOMENTS[delivery].text}` : description,
     nth,
     call,
     targets: targets.filter((target) => topic === undefined || target.topic === topic),

@@ -7,6 +7,11 @@ import { byTopic, describeRecord, type InputRecord, inWaves } from './records.ts
 import type { Requests } from './requests.ts';
 
 const DEFAULT_REQUESTS = 8;
+/** Each wave takes a moment, and up to a commit interval before a crash. */
+export const MAX_SINGLE_RECORDS = 10;
+
+/** The ways in which records arrive, apart from the usual three waves. */
+export type Delivery = 'at-once' | 'one-by-one';
 
 export interface Wave {
   readonly records: readonly InputRecord[];
@@ -37,6 +42,27 @@ export function evenWaves(records: readonly InputRecord[], length: number): Wave
     ),
     requests: [],
   }));
+}
+
+/** Puts the same records into other waves. Without a delivery, the waves stay as they are. */
+export function delivered(waves: readonly Wave[], delivery: Delivery | undefined): readonly Wave[] {
+  if (delivery === undefined) return waves;
+
+  const all = waves.flatMap(({ records }) => records);
+  const singles = delivery === 'one-by-one' ? all.slice(0, MAX_SINGLE_RECORDS) : [];
+  const parts = [...singles.map((record) => [record]), all.slice(singles.length)];
+  return parts.filter(({ length }) => length > 0).map((records) => ({ records, requests: [] }));
+}
+
+/** The deliveries that form other batches than these waves do, each with its number of waves. */
+export function otherDeliveries(waves: readonly Wave[]): Map<Delivery, number> {
+  const sizesOf = (each: readonly Wave[]): number[] => each.map(({ records }) => records.length).filter(Boolean);
+  const deliveries = new Map<Delivery, number>();
+  for (const delivery of ['at-once', 'one-by-one'] as const) {
+    const sizes = sizesOf(delivered(waves, delivery));
+    if (sizes.join() !== sizesOf(waves).join()) deliveries.set(delivery, sizes.length);
+  }
+  return deliveries;
 }
 
 /**

@@ -1,8 +1,10 @@
 /** Compares one output of a run with the same output of the reference. */
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { compareContents } from './contents.ts';
 import { comparedFields, type ExpectedOutput, flawsOf, identifier } from './expected.ts';
 import { InvertedIndex } from './inverted-index.ts';
 import { fieldsOf, type Item, identityOf, isCall, isKeyed, isPutOrDelete, keyOf } from './item.ts';
+import { isInOutput } from './scope.ts';
 
 export interface Difference {
   readonly missing: readonly Item[];
@@ -26,15 +28,37 @@ export function compare(
   actual: readonly Item[],
   isOptional: (item: Item) => boolean = () => false,
 ): Difference {
-  const identify = identifier(expected);
   const requiredFirst = expected.items.toSorted((a, b) => Number(isOptional(a)) - Number(isOptional(b)));
   const flaws = flawsOf(expected, actual);
   const sound = actual.filter((item) => !flaws.has(item));
-  let difference = differenceOf(requiredFirst, sound, identify);
+  let difference = differenceAcrossBatches(requiredFirst, sound, expected);
   if (expected.isTable && !isEquivalent(difference) && expected.items.every(({ key }) => key !== null)) {
-    difference = differenceOf(latestByKey(expected.items), latestByKey(sound), identify);
+    difference = differenceAcrossBatches(latestByKey(expected.items), latestByKey(sound), expected);
   }
   return { ...difference, unexpected: [...difference.unexpected, ...flaws.keys()] };
+}
+
+/** Like `compare`, but another division into batches counts as a difference. */
+export function compareWithBatches(expected: ExpectedOutput, actual: readonly Item[]): Difference {
+  return compare({ ...expected, batchings: [] }, actual);
+}
+
+function differenceAcrossBatches(
+  wanted: readonly Item[],
+  found: readonly Item[],
+  expected: ExpectedOutput,
+): Difference {
+  let difference = differenceOf(wanted, found, identifier(expected));
+  for (const batching of expected.batchings) {
+    const isOwn = (item: Item): boolean => isInOutput(item, batching.output);
+    const own = compareContents(wanted.filter(isOwn), found.filter(isOwn), batching, expected);
+    const merged = (kind: keyof Difference): Item[] => [
+      ...difference[kind].filter((item) => !isOwn(item)),
+      ...own[kind],
+    ];
+    difference = { missing: merged('missing'), unexpected: merged('unexpected'), duplicates: merged('duplicates') };
+  }
+  return difference;
 }
 
 /** Whether there is no difference apart from duplicates. */
@@ -71,7 +95,8 @@ export function latestByKey(items: readonly Item[]): Item[] {
 /** Redelivery repeats a part of a key's sequence. That is not a reordering, unless it leaves a table stale. */
 export function reorderings(expected: ExpectedOutput, actual: readonly Item[]): Reordering[] {
   const identify = identifier(expected);
-  const sequencesOf = (items: readonly Item[]) => [...Map.groupBy(items.filter(isKeyed), keyOf).values()];
+  const hasOrder = (item: Item) => isKeyed(item) && !expected.batchings.some(({ output }) => isInOutput(item, output));
+  const sequencesOf = (items: readonly Item[]) => [...Map.groupBy(items.filter(hasOrder), keyOf).values()];
   const written = new InvertedIndex(sequencesOf(actual), (items) => items.map(identify));
 
   const reorderingOf = (items: readonly Item[], wanted: readonly string[]): Omit<Reordering, 'expected'>[] => {

@@ -14,6 +14,18 @@ import {
 import { type Field, fieldsOf, type Item, identityOf, isWithin, textOf } from './item.ts';
 import { ignoredPaths, isInOutput } from './scope.ts';
 
+/** What runs without faults show about an output that depends on the batches. All lists hold paths. */
+export interface Batching {
+  /** The topic, the table, or the method and path. */
+  readonly output: string;
+  /** Whatever the batches, these fields have the same words overall, like the ID of each record. */
+  readonly contents: readonly string[];
+  /** These have the same sum overall, like the number of records. */
+  readonly totals: readonly string[];
+  /** These describe a batch, like its first ID. In any other field, the values from the input are still required. */
+  readonly envelope: readonly string[];
+}
+
 export interface ExpectedOutput {
   readonly topic: string;
   readonly items: readonly Item[];
@@ -41,6 +53,8 @@ export interface ExpectedOutput {
   readonly isOrdered: boolean;
   /** The items of the other runs without faults, which show where the order varies. */
   readonly otherRuns: readonly (readonly Item[])[];
+  /** The items that these cover are compared by their content, however it is divided among them. */
+  readonly batchings: readonly Batching[];
 }
 
 /** Expects these items, and excuses nothing. */
@@ -60,6 +74,7 @@ export function exactly(topic: string, items: readonly Item[]): ExpectedOutput {
     isTable: false,
     isOrdered: true,
     otherRuns: [],
+    batchings: [],
   };
 }
 

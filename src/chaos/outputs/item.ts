@@ -21,6 +21,8 @@ export interface Item {
   readonly offset?: number;
   /** The position of a row in its JSON list. */
   readonly index?: number;
+  /** The number of the PUT or DELETE that it is a part of. The elements of one body share it. */
+  readonly update?: number;
   /** The idempotency header of a call. It is never compared, because it may be random. */
   readonly idempotencyKey?: string;
   /** In the reference, the driven request that caused it. */

@@ -13,7 +13,7 @@ import {
   withGeneratedIds,
 } from '../outputs/expected.ts';
 import { describeItem, type Item, identityOf, isRecord, isWithin, keyOf } from '../outputs/item.ts';
-import { limitedIgnoreEntries } from '../outputs/output-name.ts';
+import { limitedIgnoreEntries, outputNameOf } from '../outputs/output-name.ts';
 import { pairUp } from '../outputs/pairs.ts';
 import type { Trait } from '../run/history.ts';
 import { excuseGeneratedFields } from './generated-fields.ts';
@@ -153,11 +153,15 @@ function disagreement(expected: ExpectedOutput, difference: Difference, traits: 
       ? [`${listLine('ignore', entries)}   # only if it may vary; an amount that varies suggests a race condition`]
       : [];
 
+  const batched = [...difference.missing, ...difference.duplicates].map(
+    (item) => `batched in ${outputNameOf(item, [expected])}`,
+  );
   const settle = 'settle: 5s   # if it had not finished';
   const options = [
     ...ignore,
     'before: COMMAND   # if a run leaves state behind',
     settle,
+    ...(batched.length > 0 ? [`${listLine('accept', batched)}   # only if it writes one output per batch`] : []),
     ...(!isRecord({ topic })
       ? []
       : [

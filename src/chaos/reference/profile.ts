@@ -1,4 +1,5 @@
 /** What the runs without faults show about an application. The plan follows from it. */
+import type { Delivery } from '../input/input.ts';
 import type { StepCount } from '../run/history.ts';
 import type { CallProfile } from './calls.ts';
 
@@ -15,6 +16,8 @@ export interface Profile {
   /** Whether its input has JSON objects, and whether it is large. */
   readonly json: boolean;
   readonly backlog: boolean;
+  /** The other ways in which its records can arrive, each with its number of waves. */
+  readonly deliveries: ReadonlyMap<Delivery, number>;
   /** Whether some input topic has no tombstone among its declared records. */
   readonly lacksTombstones: boolean;
   readonly cluster: boolean;

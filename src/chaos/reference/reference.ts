@@ -1,6 +1,6 @@
 /** The reference is the specification: what the application does and writes in runs without faults. */
 
-import { evenWaves, laterRequests, type Wave, wavesOf } from '../input/input.ts';
+import { delivered, evenWaves, laterRequests, otherDeliveries, type Wave, wavesOf } from '../input/input.ts';
 import {
   FEW_RECORDS,
   type InputRecord,
@@ -8,16 +8,17 @@ import {
   loadWorkload,
   topicsWithoutTombstones,
 } from '../input/records.ts';
-import { linesToAdd, listLine, type Setup, UntestableError } from '../options.ts';
+import { bothAnswers, listLine, namesProblem, type Setup, UntestableError } from '../options.ts';
 import { compare, differenceOf, isEquivalent } from '../outputs/compare.ts';
 import { type ExpectedOutput, exactly, valuesIn } from '../outputs/expected.ts';
 import { isRecord, isRow, nameOf, type Outputs } from '../outputs/item.ts';
-import { ignoreEntries } from '../outputs/output-name.ts';
+import { ignoreEntries, outputNameOf } from '../outputs/output-name.ts';
 import { HAS_SIGNALS } from '../processes/process-tree.ts';
 import type { Trait } from '../run/history.ts';
 import type { Expectation } from '../run/run.ts';
 import { RESET_ADVICE } from './advice.ts';
 import { agree, agreeWithout, attribute } from './agreement.ts';
+import { agreeAcrossBatches } from './batches.ts';
 import { profileCalls } from './calls.ts';
 import type { DependencyProfile, Profile } from './profile.ts';
 import { type Sample, takeSample } from './sample.ts';
@@ -64,6 +65,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
   const { init, records, backlog } = await loadWorkload(setup);
   const requests = laterRequests(setup.flags);
   const isDriven = requests.length > 0;
+  const isBatched = !isDriven && namesProblem(setup.flags.accept, 'batched');
   const waves = wavesOf(records, requests);
 
   const first = await takeSample(setup, {
@@ -107,6 +109,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
       requests: isDriven,
       json: records.some(isJsonObject),
       backlog: backlog.length > 0,
+      deliveries: isDriven || second.expectation.isBatch ? new Map() : otherDeliveries(waves),
       lacksTombstones: topicsWithoutTombstones([...records, ...backlog]).length > 0,
       cluster: setup.flags.brokers !== undefined,
       dependencies: dependenciesOf(setup, first, second),
@@ -123,26 +126,38 @@ export async function establishReference(setup: Setup): Promise<Reference> {
   // input.
   const agreed = (isDriven ? await confirmReference(setup, reference) : reference).outputs.map((expected) => {
     const other = first.outputs.get(expected.topic) ?? [];
-    return isDriven ? agreeWithout(OMITTED_REQUEST, expected, other, traits) : agree(expected, other, traits);
+    if (isDriven) return agreeWithout(OMITTED_REQUEST, expected, other, traits);
+    return isBatched ? agreeAcrossBatches(expected, other, reference) : agree(expected, other, traits);
   });
   checkStateChanges(agreed, second);
-  return { ...reference, outputs: agreed };
+  // Without other batches to compare, each run would wait for the items of the reference.
+  return isBatched ? confirmReference(setup, { ...reference, outputs: agreed }) : { ...reference, outputs: agreed };
 }
 
 /**
- * Makes one more run without faults, and ignores what differs in it. A date may have agreed so far by chance. This run
- * gets all input at once, as after a restart, so it also reveals values that depend on how partitions interleave.
+ * Runs without faults again, and ignores the IDs and timestamps that differ. A date may have agreed so far by chance.
+ * There is one run for each other delivery, which also reveals output that depends on the batches, or on how partitions
+ * interleave.
  */
 export async function confirmReference(setup: Setup, reference: Reference): Promise<Reference> {
-  const { sample, waves, outputs, traits, isPaced } = reference;
-  const all = { records: waves.flatMap(({ records }) => records), requests: waves.flatMap(({ requests }) => requests) };
-  const other = await takeSample(setup, {
-    expectation: sample.expectation,
-    earlier: sample,
-    waves: isPaced ? waves : [all],
-    isPaced,
-  });
-  return { ...reference, outputs: outputs.map((each) => agree(each, other.outputs.get(each.topic) ?? [], traits)) };
+  const { sample, waves, traits, isPaced, profile } = reference;
+  const sampling = { expectation: sample.expectation, earlier: sample, isPaced };
+  let { outputs } = reference;
+
+  if (isPaced || profile.deliveries.size === 0) {
+    const all = {
+      records: waves.flatMap(({ records }) => records),
+      requests: waves.flatMap(({ requests }) => requests),
+    };
+    const other = await takeSample(setup, { ...sampling, waves: isPaced ? waves : [all] });
+    return { ...reference, outputs: outputs.map((each) => agree(each, other.outputs.get(each.topic) ?? [], traits)) };
+  }
+
+  for (const delivery of profile.deliveries.keys()) {
+    const other = await takeSample(setup, { ...sampling, waves: delivered(waves, delivery) });
+    outputs = outputs.map((each) => agreeAcrossBatches(each, other.outputs.get(each.topic) ?? [], reference));
+  }
+  return { ...reference, outputs };
 }
 
 /**
@@ -178,9 +193,18 @@ export async function findSequences(setup: Setup, reference: Reference): Promise
     const entries = outputs.flatMap((each) =>
       suspectedSequences(each).flatMap((path) => ignoreEntries(path, each.items, outputs)),
     );
-    const line = `${listLine('ignore', entries)}   # if they do`;
-    throw new UntestableError(`IDs changed after a fault. Do they come from a sequence? ${linesToAdd(line)}`);
+    const { ignore = [], reject = [] } = flags;
+    const suspects = outputs.filter((each) => suspectedSequences(each).length > 0).flatMap(({ items }) => items);
+    const problems = suspects.map((item) => `changed in ${outputNameOf(item, outputs)}`);
+    if (problems.every((entry) => reject.includes(entry))) return undefined;
+
+    const answers = bothAnswers(
+      [listLine('ignore', [...ignore, ...entries])],
+      listLine('reject', [...reject, ...problems]),
+    );
+    throw new UntestableError(`IDs changed after a fault. Do they come from a sequence?\n${answers}`);
   });
+  if (partial === undefined) return reference;
   return {
     ...reference,
     outputs: outputs.map((each) => withProvenSequences(each, partial.outputs.get(each.topic) ?? [])),

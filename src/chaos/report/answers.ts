@@ -1,5 +1,5 @@
 /** Builds the narrowest lines that answer a run's questions, or that accept a problem which may be intended (ADR 0141). */
-import { type ChaosFlags, CONFIG_FILE, linesToAdd, listLine, type Problem } from '../options.ts';
+import { bothAnswers, type ChaosFlags, CONFIG_FILE, linesToAdd, listLine, type Problem } from '../options.ts';
 import type { ExpectedOutput } from '../outputs/expected.ts';
 import { type Item, isCall, isRow } from '../outputs/item.ts';
 import { ignoreEntry, limitedTo, outputNameOf } from '../outputs/output-name.ts';
@@ -21,7 +21,7 @@ const INTENDED: Partial<Record<Problem, { readonly condition: string; readonly a
     'bad-record': { condition: 'the application is meant to write this for a bad record' },
   };
 
-/** Shows one question for each entry to add, followed by the lines. */
+/** Shows one question for each entry to add, followed by the lines for both answers. */
 export function formatQuestions(
   questions: readonly Question[],
   reference: readonly ExpectedOutput[],
@@ -30,7 +30,11 @@ export function formatQuestions(
   const byEntry = Map.groupBy(questions, ({ answer }) => answer && entryOf(answer, reference));
   const text = Array.from(byEntry.values(), ([first]) => first!.text).join('\n');
   const answers = questions.flatMap(({ answer }) => answer ?? []);
-  return answers.length === 0 ? text : `${text} ${formatAnswers(answers, reference, flags)}`;
+  const problems = questions.map(({ problem, item }) => entryOf(accepting(problem, item), reference));
+  const no = listLine('reject', [...(flags.reject ?? []), ...problems]);
+  return answers.length === 0
+    ? `${text}\n\nIf it will not, set instead:\n\n${no}`
+    : `${text}\n${bothAnswers(linesOf(answers, reference, flags), no)}`;
 }
 
 /** Returns null if the problem is unlikely to be intended. */
@@ -75,18 +79,25 @@ function ignoringIds({ idMismatches }: OutputDiff): Answer[] {
     : idMismatches.map(({ path, item }) => ({ option: 'ignore', path, item }));
 }
 
-/** Each line includes the option's current entries, so that it can replace the line in the file. */
 function formatAnswers(answers: readonly Answer[], reference: readonly ExpectedOutput[], flags: ChaosFlags): string {
-  const current = { accept: flags.accept, ignore: flags.ignore, 'dead-letters': flags.deadLetters };
-  const lines = Array.from(
+  const lines = linesOf(answers, reference, flags);
+  const replacesLine = answers.some(({ option }) => entriesOf(option, flags).length > 0);
+  return replacesLine ? [`Replace the line in ${CONFIG_FILE} with:`, '', ...lines].join('\n') : linesToAdd(...lines);
+}
+
+/** Each line includes the option's current entries, so that it can replace the line in the file. */
+function linesOf(answers: readonly Answer[], reference: readonly ExpectedOutput[], flags: ChaosFlags): string[] {
+  return Array.from(
     Map.groupBy(answers, ({ option }) => option),
     ([option, alike]) => {
       const added = alike.map((answer) => entryOf(answer, reference));
-      return listLine(option, [...(current[option] ?? []), ...added]);
+      return listLine(option, [...entriesOf(option, flags), ...added]);
     },
   );
-  const replacesLine = answers.some(({ option }) => current[option]?.length);
-  return replacesLine ? [`Replace the line in ${CONFIG_FILE} with:`, '', ...lines].join('\n') : linesToAdd(...lines);
+}
+
+function entriesOf(option: Answer['option'], flags: ChaosFlags): readonly string[] {
+  return flags[option === 'dead-letters' ? 'deadLetters' : option] ?? [];
 }
 
 function entryOf(answer: Answer, reference: readonly ExpectedOutput[]): string {

@@ -7,13 +7,13 @@ import { shellLine } from '../processes/process-tree.ts';
 import type { Suspects } from '../reference/control.ts';
 import { seconds } from '../run/timing.ts';
 import type { Outcome } from '../trial.ts';
-import { causeOf, suspectsOf } from '../verdict/cause.ts';
+import { causeOf, crashesOnRedelivery, suspectsOf } from '../verdict/cause.ts';
 import type { OutputDiff } from '../verdict/classification.ts';
 import { diffOutputs } from '../verdict/diff-outputs.ts';
 import type { Evidence } from '../verdict/evidence.ts';
 import { type Judgement, judge } from '../verdict/judge.ts';
 import { pendingIn } from '../verdict/pending.ts';
-import { withoutAccepted } from '../verdict/policy.ts';
+import { withoutAccepted, withRejected } from '../verdict/policy.ts';
 import { adviceOn, formatQuestions } from './answers.ts';
 import { excerptOf } from './timeline.ts';
 
@@ -70,7 +70,8 @@ export function resultOf(
   const worst = failures[0] ?? warnings[0];
   const problem = worst?.problem ?? null;
 
-  const diffs = problem === null ? all : all.map((diff) => withoutAccepted(diff, flags, trial.fault));
+  const remaining = (diff: OutputDiff) => withRejected(withoutAccepted(diff, flags, trial.fault), flags, trial.fault);
+  const diffs = problem === null ? all : all.map(remaining);
   const missing = diffs.flatMap((diff) => diff.missing);
   const deadLettered = diffs.flatMap((diff) => diff.deadLettered);
   const open = properties.filter((each) => each.questions !== undefined);
@@ -131,7 +132,9 @@ function timeoutCaveat(
   waited: string,
 ): string {
   if (problem === 'stuck') {
-    return ' If the application needs more time to recover by itself, raise --timeout.';
+    return crashesOnRedelivery(evidence)
+      ? ''
+      : ' If the application needs more time to recover by itself, raise --timeout.';
   }
   const mayBeLate = CORRECTABLE.includes(problem) && pendingIn(diffs, evidence, flags)?.due === 'late';
   return mayBeLate ? ` If a job or a retry corrects this after more than ${waited} of silence, raise --timeout.` : '';

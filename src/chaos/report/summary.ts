@@ -2,7 +2,7 @@
 import { roughly } from '../../common/config/units.ts';
 import { count, someOf } from '../../common/text/wording.ts';
 import { STILL_WAITING } from '../faults/steps.ts';
-import { startsWithBatch } from '../input/input.ts';
+import { MAX_SINGLE_RECORDS, startsWithBatch } from '../input/input.ts';
 import { BACKLOG_RECORDS } from '../input/records.ts';
 import type { Setup } from '../options.ts';
 import { orderIn } from '../outputs/compare.ts';
@@ -94,6 +94,13 @@ export function favoursOf({ flags }: Setup, references: readonly Reference[], ru
     flags.ignore !== undefined && `${flags.ignore.join(', ')} (--ignore)`,
     generated.length > 0 && `IDs, timestamps and headers that vary without faults: ${generated.join(', ')}`,
     ...Array.from(tables, (name) => `missing updates in ${name}, except each key's last (it is compared as a table)`),
+    ...new Set(
+      outputs.flatMap(({ batchings }) =>
+        batchings.map(
+          ({ output }) => `the division into batches in ${output}, and its order (only the content is compared)`,
+        ),
+      ),
+    ),
     uncompared.size > 0 && `${[...uncompared].join(', ')} (written, but not compared)`,
     ...Array.from(
       Map.groupBy(excuses, ({ text }) => text),
@@ -151,6 +158,10 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
     records.flatMap(({ key }) => key?.base64 ?? []),
   );
   const isOverwritten = [before, during].some((keys) => keys.length > 0 && keys.every((key) => after.includes(key)));
+  const recordCount = waves.flatMap(({ records }) => records).length;
+  const opaque = outputs
+    .flatMap(({ batchings }) => batchings)
+    .filter((each) => each.contents.length + each.totals.length === 0);
   const longerOutageMinutes = Math.max(6, Math.ceil((2 * outageMs) / 60_000));
 
   return [
@@ -159,7 +170,14 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
     flags.skip !== undefined && `${flags.skip.join(', ')} (--skip)`,
     profile.records &&
       !profile.backlog &&
-      `a backlog, and rebalances under load (declare ${BACKLOG_RECORDS} records or more, as with recordsFile)`,
+      `a large backlog, and rebalances under load (declare ${BACKLOG_RECORDS} records or more, as with recordsFile)`,
+    recordCount > 1 &&
+      profile.deliveries.size === 0 &&
+      `other batches of the same records (${profile.requests ? 'they arrive between requests' : 'it gets all of them before it starts'})`,
+    profile.deliveries.size > 0 &&
+      recordCount > MAX_SINGLE_RECORDS + 1 &&
+      `one record at a time, after the first ${MAX_SINGLE_RECORDS} (move each kind of record to the front)`,
+    ...opaque.map(({ output }) => `a loss in ${output}, where no field stays the same across batches (add a check)`),
     isUnproxied && 'a database outage (add --proxy)',
     isUnproxied && profile.signals && 'SIGTERM during a database write (add --proxy)',
     isUnproxied && commitsRarely && 'whether a background commit can precede the database write (add --proxy)',

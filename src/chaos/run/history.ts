@@ -73,6 +73,7 @@ export type Trait =
   | 'call-timed-out'
   | 'call-never-timed-out'
   | 'backlog'
+  | 'rebatched'
   | 'rebalances'
   | 'duplicate-input'
   | 'bad-record';

@@ -178,7 +178,8 @@ export class HttpApi {
       this.#lastUpdates.set(keyOf(update), { line, body });
     }
 
-    this.items.push(...items.map((item) => (key ? { ...item, idempotencyKey: String(key) } : item)));
+    const details = { ...(update && { update: this.items.length }), ...(key && { idempotencyKey: String(key) }) };
+    this.items.push(...items.map((item) => ({ ...item, ...details })));
   }
 }
 

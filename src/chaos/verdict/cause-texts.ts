@@ -40,6 +40,8 @@ export const CAUSES = {
     'The work on an input ends when the response to one of its writes is lost. The requests do not show why: the connection error may be swallowed, or a retry may find that write and skip the rest. Retry until every effect has succeeded, and make each one idempotent.',
   ignoredStatus:
     'An HTTP error is taken for a success, or only logged. Check the status of every call, and retry or exit before committing. If the handler is retried, check that it does not mark the input as done before the call.',
+  errorAsResult:
+    'A failed call is not retried, and that changes the result: a temporary error is ignored, or taken for a final answer such as a decline. Retry the call, or exit before committing.',
   noIdempotencyKey:
     'A call is made again after a retry or a redelivery. Send an Idempotency-Key header that is derived from the event, so that it is the same each time. If the header has another name, set idempotency-header.',
   newIdempotencyKey:
@@ -104,6 +106,10 @@ export const CAUSES = {
     'The application does not handle a record that it cannot parse, or that lacks its fields. Skip such records, or send them to a dead-letter topic.',
   endlessRetry:
     'A call that cannot succeed is retried forever. After a redelivery, a conflict such as HTTP 409 usually means that the work is already done. Treat it as a success, and retry only temporary errors.',
+  crashOnRedelivery:
+    'Uncommitted records are delivered again after each restart, and the application crashes on them every time. Typically, a write that succeeded before is not idempotent, such as an INSERT that now violates a unique key, and the log above names it. Make it an upsert, or treat the conflict as a success.',
+  batchDependent:
+    "The result depends on which records share a batch, without any crash. Typically, a batch is reordered, as when its deletes run last, or its records overwrite each other in a map. Apply every record of a batch, in order. If only each key's last record matters in a topic, declare it with cleanup.policy: compact.",
   deadWorker: DEAD_WORKER,
   librdkafkaHang: `${DEAD_WORKER} This may be a bug of librdkafka, which can hang in send_offsets_to_transaction after it has lost its brokers, also on Apache Kafka (librdkafka#5511). To avoid that, set metadata.recovery.strategy=none on the producer.`,
   unknown: 'The history shows no cause.',

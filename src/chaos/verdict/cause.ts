@@ -1,7 +1,7 @@
 /** Suggests the likely bug behind a failed run. It never suggests a cause that contradicts the history. */
 import type { Problem } from '../options.ts';
 import { type Item, isCall, isRecord, isRow } from '../outputs/item.ts';
-import type { Trait } from '../run/history.ts';
+import { COMMITS, type Trait } from '../run/history.ts';
 import { causeFrom, LOSS_RULES, ORDER_RULES } from './cause-rules.ts';
 import { CAUSES, type Cause } from './cause-texts.ts';
 import type { OutputDiff } from './classification.ts';
@@ -113,6 +113,8 @@ function hasSkippedInput(traits: ReadonlySet<Trait>): boolean {
 
 function nameCause(problem: Problem, diffs: readonly OutputDiff[], evidence: Evidence): Cause {
   const { traits, crash, isUnfinished } = evidence;
+  if (traits.has('rebatched') && crash === undefined && problem !== 'stuck') return 'batchDependent';
+
   switch (problem) {
     case 'lost':
       return causeOfChangedTotal(problem, diffs, evidence) ?? causeOfLoss(diffs, evidence);
@@ -131,7 +133,7 @@ function nameCause(problem: Problem, diffs: readonly OutputDiff[], evidence: Evi
       if (traits.has('retry-loop')) {
         return 'endlessRetry';
       }
-      if (isUnfinished) return 'unknown';
+      if (isUnfinished) return crashesOnRedelivery(evidence) ? 'crashOnRedelivery' : 'unknown';
       return traits.has('librdkafka-transactions') && hasLostBroker(evidence) ? 'librdkafkaHang' : 'deadWorker';
     case 'stale':
     case 'reordered':
@@ -228,7 +230,7 @@ function causeOfRepetition(problem: Problem, diffs: readonly OutputDiff[], evide
   if (problem === 'repeated' && diffs.some(({ duplicates }) => duplicates.some(isCall))) return 'noIdempotencyKey';
   if (problem !== 'duplicated' && traits.has('call-unconfirmed')) return 'blindRetry';
   const ofChange = problem === 'changed' ? causeOfLoss(diffs, evidence) : 'unknown';
-  if (CAUSES_OF_CHANGE.includes(ofChange)) return ofChange;
+  if (CAUSES_OF_CHANGE.includes(ofChange)) return ofChange === 'ignoredStatus' ? 'errorAsResult' : ofChange;
   const ofStateStore = causeInStateStore(evidence);
   if (ofStateStore !== undefined) return ofStateStore;
   if (traits.has('no-generation') && traits.has('two-instances')) return 'noGeneration';
@@ -241,6 +243,16 @@ function causeOfRepetition(problem: Problem, diffs: readonly OutputDiff[], evide
   return hasRedelivery(evidence) || (problem === 'repeated' && evidence.readTopics.size > 0)
     ? 'repeatedEffect'
     : 'unknown';
+}
+
+/** Whether the last instance has fetched records that the first one had received too, and exited without a commit. */
+export function crashesOnRedelivery(evidence: Evidence): boolean {
+  const { timeline, isUnfinished } = evidence;
+  const sinceRestart = timeline.slice(timeline.findLastIndex(({ trait }) => trait === 'restarted') + 1);
+  const apis = sinceRestart.flatMap(({ request }) => request?.api ?? []);
+  const hasExited = sinceRestart.findLast(({ isAction }) => isAction)?.trait === 'exited';
+  const isStuckAtInput = apis.includes('Fetch') && !apis.some((api) => COMMITS.includes(api));
+  return isUnfinished && hasExited && isStuckAtInput && hasRedelivery(evidence);
 }
 
 function hasLostBroker({ traits }: Evidence): boolean {

@@ -2,11 +2,13 @@
 import { memoize } from '../../common/collections/get-or-insert.ts';
 import { comparedFields, type ExpectedOutput, identifier } from '../outputs/expected.ts';
 import { countItems, describeItem, type Item, isRow, nameOf } from '../outputs/item.ts';
+import { outputNameOf } from '../outputs/output-name.ts';
 import { pairUpInSteps, withoutNumbers } from '../outputs/pairs.ts';
+import { isInOutput } from '../outputs/scope.ts';
 import type { Steps } from '../outputs/steps.ts';
 import type { Trait } from '../run/history.ts';
 import { accepting, type OutputDiff, type Question } from './classification.ts';
-import { isDeadLetter } from './dead-letters.ts';
+import { isDeadLetter, withLetters } from './dead-letters.ts';
 import { type Evidence, mayBeOverwritten } from './evidence.ts';
 import { type Origins, originsOf, partitionOf } from './origins.ts';
 import { hasFailedRequest } from './requests.ts';
@@ -21,6 +23,34 @@ const ERRORS: readonly Trait[] = [
   'call-timed-out',
   'call-never-timed-out',
 ];
+
+/**
+ * A dead letter excuses a missing output, never a different one. So an item counts as missing again if the run has
+ * written another version of it. An earlier version of a row or a key only shows that its update is missing.
+ */
+export function* withdrawLettersOfChangedItems(diff: OutputDiff, evidence: Evidence): Steps<OutputDiff> {
+  const { expected } = diff;
+  const others = diff.unexpected.filter((item) => !isDeadLetter(item, evidence));
+  const excused = new Set(withLetters(diff));
+  if (excused.size === 0) return diff;
+
+  const changed = new Set<Item>();
+  const earlierVersions = new Set<Item>();
+  for (const [item, found] of yield* pairUpInSteps([...diff.missing, ...excused], others, expected)) {
+    if (!excused.has(item) || !isInOutput(found, outputNameOf(item, [expected]))) continue;
+    const isOutdated = (expected.isTable || isRow(expected)) && isEarlierVersion(found, item, expected, evidence);
+    if (isOutdated) earlierVersions.add(found);
+    else changed.add(item);
+  }
+
+  return {
+    ...diff,
+    missing: [...diff.missing, ...changed],
+    unexpected: diff.unexpected.filter((item) => !earlierVersions.has(item)),
+    deadLettered: diff.deadLettered.filter((item) => !changed.has(item)),
+    questions: diff.questions.filter(({ problem, item }) => problem !== 'lost' || !changed.has(item)),
+  };
+}
 
 /**
  * Pairs missing items with similar unexpected ones, to report them as changed rather than lost. Pairing never excuses a
@@ -39,7 +69,8 @@ export function* pairChangedItems(diff: OutputDiff, evidence: Evidence, hasDeadL
     const isOutdated = isMutable && isEarlierVersion(found, item, expected, evidence);
     const ask = (name: 'shifted-total' | 'overwritten', question: string): void => {
       const text = `${describeItem(item)} became ${describeItem(found)}. ${question}`;
-      questions.push({ problem: 'changed', item, text, answer: accepting(name, item) });
+      const shown = { missing: [item], unexpected: [found] };
+      questions.push({ problem: 'changed', item, text, shown, answer: accepting(name, item) });
       inQuestion.add(item).add(found);
     };
 
@@ -64,8 +95,8 @@ export function* pairChangedItems(diff: OutputDiff, evidence: Evidence, hasDeadL
 export function classifyExtraItems(diff: OutputDiff, evidence: Evidence, hasDeadLetters: boolean): OutputDiff {
   const { expected } = diff;
   const hasBadRecord = evidence.traits.has('bad-record');
-  const hasFailedInput = hasDeadLetters || hasFailedRequest(evidence);
-  const hasSeenError = ERRORS.some((trait) => evidence.traits.has(trait));
+  const hasFailedInput = hasFailedRequest(evidence);
+  const hasSeenError = hasDeadLetters || ERRORS.some((trait) => evidence.traits.has(trait));
   const identify = identifier(expected);
 
   const changed = [...diff.changes.values()];

@@ -4,6 +4,7 @@ import { linesToAdd, type Problem } from '../options.ts';
 import { latestByKey, type Reordering, varyingParts } from '../outputs/compare.ts';
 import { flawsOf } from '../outputs/expected.ts';
 import { countItems, describeItem, type Item, isCall, isKeyed, isRecord, isRow } from '../outputs/item.ts';
+import { isAboutBatches } from './batches.ts';
 import type { OutputDiff, Question } from './classification.ts';
 import { type Evidence, mayBeOverwritten } from './evidence.ts';
 import { idsThatDifferInDuplicates } from './generated-ids.ts';
@@ -44,7 +45,7 @@ function violated(problem: Problem, summary: string): Finding {
   return { status: 'violated', problem, describe: () => summary };
 }
 
-function violatedBy(
+export function violatedBy(
   items: readonly Item[],
   problem: Problem,
   describe: Violation['describe'] = (some) => `${countItems(some)} ${problem}`,
@@ -106,7 +107,7 @@ const nothingLost: Checker = (diffs, evidence) => {
   }
 
   const hasChanges = diffs.some(({ changes, outdated }) => changes.size > outdated.length);
-  const mayHaveChanges = questionsAbout('changed', diffs).length > 0;
+  const mayHaveChanges = !questionsAbout('changed', diffs).every(isAboutBatches);
   if (lost.length === 0 && (hasChanges || mayHaveChanges)) {
     findings.push(undecided('a changed value may hide a loss'));
   }

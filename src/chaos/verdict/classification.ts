@@ -12,11 +12,13 @@ export type Answer =
 
 /** A difference that only the user can judge. */
 export interface Question {
-  /** The problem that `item` has, unless the user answers the question. */
+  /** The problem that `item` has if the answer is no. */
   readonly problem: Problem;
   readonly item: Item;
+  /** What the report shows then. By default, `item` is missing if it is lost, and otherwise unexpected. */
+  readonly shown?: Partial<Pick<OutputDiff, 'missing' | 'unexpected' | 'reorderings'>>;
   readonly text: string;
-  /** Undefined if the text says what to do. */
+  /** The entry that answers yes. Undefined if the text says what to do. */
   readonly answer?: Answer;
 }
 

@@ -42,8 +42,21 @@ export function isDeadLetter(item: Item, { deadLetterOutputs }: Evidence): boole
 }
 
 /** Whether `excuseDeadLetters` has excused a missing item, or asked about one. */
-export function mayBeDeadLettered({ deadLettered, questions }: OutputDiff): boolean {
-  return deadLettered.length > 0 || questions.some(({ problem }) => problem === 'lost');
+export function mayBeDeadLettered(diff: OutputDiff): boolean {
+  return withLetters(diff).length > 0;
+}
+
+/** The missing items that `excuseDeadLetters` has excused or asked about. */
+export function withLetters({ deadLettered, questions }: OutputDiff): Item[] {
+  return [...deadLettered, ...questions.flatMap(({ problem, item }) => (problem === 'lost' ? item : []))];
+}
+
+/** The outputs of which the user is asked whether they hold dead letters. */
+export function proposedDestinations(diffs: readonly OutputDiff[]): string[] {
+  const reference = diffs.map(({ expected }) => expected);
+  const answers = diffs.flatMap(({ questions }) => questions.flatMap(({ answer }) => answer ?? []));
+  const letters = answers.filter(({ option }) => option === 'dead-letters');
+  return [...new Set(letters.map(({ item }) => outputNameOf(item, reference)))];
 }
 
 export function* excuseDeadLetters(
@@ -116,7 +129,7 @@ function askAboutLetter(item: Item, letter: Item): Question {
 }
 
 function askAboutDestination(item: Item, copy: Item, name: string): Question {
-  const text = `${describeItem(item)} is missing, but ${name} has a copy of it or its input. It is lost, unless that is a dead letter.`;
+  const text = `${describeItem(item)} is missing, but ${name} has a copy of it or its input. Is that a dead letter, from which someone will replay it?`;
   return { problem: 'lost', item, text, answer: { option: 'dead-letters', item: copy } };
 }
 

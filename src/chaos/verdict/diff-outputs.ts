@@ -6,9 +6,10 @@
 import { type ExpectedOutput, identifier } from '../outputs/expected.ts';
 import { identityOf } from '../outputs/item.ts';
 import { mapInSteps, runToEnd, type Steps } from '../outputs/steps.ts';
-import { classifyExtraItems, pairChangedItems } from './changes.ts';
+import { askAboutBatches } from './batches.ts';
+import { classifyExtraItems, pairChangedItems, withdrawLettersOfChangedItems } from './changes.ts';
 import type { OutputDiff } from './classification.ts';
-import { excuseDeadLetters, mayBeDeadLettered } from './dead-letters.ts';
+import { excuseDeadLetters, mayBeDeadLettered, proposedDestinations } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
 import { checkGeneratedIds, noteDuplicateIds } from './generated-ids.ts';
 import { askAboutIgnoredValues } from './ignored-values.ts';
@@ -37,13 +38,23 @@ export function* diffOutputsInSteps(reference: readonly ExpectedOutput[], eviden
   // A missing item is not lost if a dead letter holds it or its input.
   diffs = yield* excuseDeadLetters(diffs, reference, evidence);
   const hasDeadLetters = diffs.some(mayBeDeadLettered);
+  const deadLetterOutputs = [...evidence.deadLetterOutputs, ...proposedDestinations(diffs)];
   yield;
 
   // An unexpected item is either another version of a missing one, or extra.
   for (const [index, diff] of diffs.entries()) {
-    diffs[index] = yield* pairChangedItems(diff, evidence, hasDeadLetters);
+    diffs[index] = yield* pairChangedItems(
+      yield* withdrawLettersOfChangedItems(diff, evidence),
+      evidence,
+      hasDeadLetters,
+    );
   }
-  diffs = diffs.map((diff) => classifyExtraItems(diff, evidence, hasDeadLetters));
+  // An item that may be a dead letter already has its question.
+  diffs = diffs.map((diff) => classifyExtraItems(diff, { ...evidence, deadLetterOutputs }, hasDeadLetters));
+  yield;
+
+  // The comparison has left out how an output is divided into batches.
+  diffs = diffs.map(askAboutBatches);
   yield;
 
   // A missing PUT or DELETE may not matter if a later one replaces it.

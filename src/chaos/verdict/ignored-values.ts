@@ -47,5 +47,6 @@ export function askAboutIgnoredValues(diff: OutputDiff): OutputDiff {
 
 function askAboutValue(item: Item, path: string, value: string, original: Item): Question {
   const text = `${describeItem(original)} became ${describeItem(item)}. Is ${value} a correct value of ${path} too?`;
-  return { problem: 'changed', item, text, answer: { option: 'ignore', path, item, values: [value] } };
+  const shown = { missing: [original], unexpected: [item] };
+  return { problem: 'changed', item, text, shown, answer: { option: 'ignore', path, item, values: [value] } };
 }

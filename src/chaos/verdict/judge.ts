@@ -1,10 +1,10 @@
 /** Applies the user's policy to what the checkers find. It does so item by item, so an accepted one hides no other. */
 import type { ChaosFlags, Problem } from '../options.ts';
 import type { Item } from '../outputs/item.ts';
-import { CHECKERS, type Finding, type Violation } from './checkers.ts';
+import { CHECKERS, type Finding, type Violation, violatedBy } from './checkers.ts';
 import type { OutputDiff, Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
-import { isAccepted, severityOf, withoutAccepted } from './policy.ts';
+import { acceptedAs, isAnsweredNo, severityOf, withoutAccepted } from './policy.ts';
 import { askAboutRetry, possibleRetryTopics } from './retry-topics.ts';
 
 /** One result for a property. A run can have several, such as an accepted loss in one output and a failure in another. */
@@ -29,6 +29,10 @@ interface Policy {
 }
 
 const HELD: Result = { status: 'held', problem: null, summary: '' };
+const ACCEPTED_SUMMARIES: Partial<Record<Problem, string>> = {
+  retried: 'a retry topic differs',
+  batched: 'the batches differ',
+};
 
 /** @param fault the name by which `accept` can refer to the run */
 export function judge(diffs: readonly OutputDiff[], evidence: Evidence, flags: ChaosFlags, fault: string): Judgement[] {
@@ -39,7 +43,7 @@ export function judge(diffs: readonly OutputDiff[], evidence: Evidence, flags: C
       case 'violated':
         return judgeViolation(finding, evidence, policy);
       case 'asked':
-        return judgeQuestions(finding.questions, finding.summary, policy);
+        return judgeQuestions(finding.questions, finding.summary, evidence, policy);
       default:
         return [{ ...finding, problem: null }];
     }
@@ -54,7 +58,8 @@ export function judge(diffs: readonly OutputDiff[], evidence: Evidence, flags: C
   });
 }
 
-function judgeViolation(violation: Violation, { traits }: Evidence, policy: Policy): Result[] {
+function judgeViolation(violation: Violation, evidence: Evidence, policy: Policy): Result[] {
+  const { traits } = evidence;
   const { flags, fault, retryTopics } = policy;
   const { problem, items, describe, isMeantOnce } = violation;
   const effectiveFlags = isMeantOnce ? { ...flags, exactlyOnce: true } : flags;
@@ -72,32 +77,38 @@ function judgeViolation(violation: Violation, { traits }: Evidence, policy: Poli
     return [{ ...rate(), summary: describe([]) }];
   }
 
-  const mayBeRetry = (item: Item): boolean => retryTopics.has(item.topic) && rate(item).status === 'failed';
+  const mayBeRetry = (item: Item): boolean =>
+    retryTopics.has(item.topic) &&
+    rate(item).status === 'failed' &&
+    !isAnsweredNo(askAboutRetry(problem, item), flags, fault);
   const questions = items.filter(mayBeRetry).map((item) => askAboutRetry(problem, item));
   const certain = items.filter((item) => !mayBeRetry(item));
   const groups = Map.groupBy(certain, (item) => JSON.stringify(rate(item)));
   return [
     ...Array.from(groups.values(), (alike) => ({ ...rate(alike[0]), summary: describe(alike), items: alike })),
-    ...judgeQuestions(questions, `output that it consumes itself may be ${problem}`, policy),
+    ...judgeQuestions(questions, `output that it consumes itself may be ${problem}`, evidence, policy),
   ];
 }
 
-function judgeQuestions(questions: readonly Question[], summary: string, policy: Policy): Result[] {
+function judgeQuestions(questions: readonly Question[], summary: string, evidence: Evidence, policy: Policy): Result[] {
   const { flags, fault, retryTopics } = policy;
-  const acceptedAs = ({ problem, item, answer }: Question): Problem | null => {
-    if (answer?.option === 'accept' && isAccepted(answer.problem, flags, fault, answer.item)) {
-      return answer.problem;
-    }
-    return isAccepted(problem, flags, fault, item) ? problem : null;
-  };
 
   // One answer covers a retry topic, whether it lacks a record or has an extra one after an error.
   const asked = questions.map((each) =>
     each.problem === 'unexpected' && retryTopics.has(each.item.topic) ? askAboutRetry(each.problem, each.item) : each,
   );
-  return Array.from(Map.groupBy(asked, acceptedAs), ([problem, alike]) =>
-    problem === null
-      ? { status: 'undecided', problem, summary, questions: alike }
-      : { status: 'accepted', problem, summary: problem === 'retried' ? 'a retry topic differs' : summary },
+  const { no = [], other = [] } = Object.groupBy(asked, (each) => (isAnsweredNo(each, flags, fault) ? 'no' : 'other'));
+
+  const violations = Array.from(
+    Map.groupBy(no, ({ problem }) => problem),
+    ([problem, alike]) => violatedBy([...new Set(alike.map(({ item }) => item))], problem),
   );
+  const results = Array.from(
+    Map.groupBy(other, (each) => acceptedAs(each, flags, fault)),
+    ([problem, alike]): Result =>
+      problem === null
+        ? { status: 'undecided', problem, summary, questions: alike }
+        : { status: 'accepted', problem, summary: ACCEPTED_SUMMARIES[problem] ?? summary },
+  );
+  return [...violations.flatMap((violation) => judgeViolation(violation, evidence, policy)), ...results];
 }

@@ -8,8 +8,9 @@ import { differenceOf, orderIn, type Reordering } from '../outputs/compare.ts';
 import { type ExpectedOutput, identifier, mayHoldId } from '../outputs/expected.ts';
 import { describeItem, fieldsOf, type Item, isRow, listsIn, nameOf } from '../outputs/item.ts';
 import { mapInSteps, type Steps } from '../outputs/steps.ts';
-import { accepting, type OutputDiff, type Question } from './classification.ts';
+import type { OutputDiff, Question } from './classification.ts';
 import { type Evidence, mayBeOverwritten } from './evidence.ts';
+import { askAboutInterleaving } from './order.ts';
 import { type Origins, originsOf, partitionOf } from './origins.ts';
 
 /** The rows of one list that may belong to one entity. */
@@ -113,13 +114,13 @@ function idsOf(row: Item, expected: ExpectedOutput): string {
   return JSON.stringify(fieldsOf(row).filter(([path]) => mayHoldId(path, expected)));
 }
 
-function askAboutOrder({ expected, actual }: Reordering): Question {
+function askAboutOrder(reordering: Reordering): Question {
+  const { expected, actual } = reordering;
   const shown = (rows: readonly Item[]): string =>
     someOf(
       rows.map((row) => describeItem(row)),
       3,
     );
-  const item = expected.at(-1)!;
   const text = `A list has ${shown(actual)}, but without faults ${shown(expected)}. May their order vary?`;
-  return { problem: 'stale', item, text, answer: accepting('interleaved', item) };
+  return askAboutInterleaving(reordering, text);
 }

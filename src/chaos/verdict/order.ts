@@ -42,10 +42,11 @@ export function excuseVaryingOrder(diff: OutputDiff): OutputDiff {
 
   const withoutFaults = expected.otherRuns.flatMap((other) => findReorderings(expected, other));
   const varying = new Set(withoutFaults.map((each) => keyOf(each.expected[0]!)));
-  const stale = diff.reorderings.filter(({ isStale }) => isStale).map((each) => each.expected.at(-1)!);
-  const questions = stale.map((item): Question => {
+  const stale = diff.reorderings.filter(({ isStale }) => isStale);
+  const questions = stale.map((reordering) => {
+    const item = reordering.expected.at(-1)!;
     const text = `${describeItem(item)} is out of order, as other keys are without faults. May its order vary too?`;
-    return { problem: 'stale', item, text, answer: accepting('interleaved', item) };
+    return askAboutInterleaving(reordering, text);
   });
   const open = [...diff.questions, ...questions].filter((each) => !(isAsked(each) && varying.has(keyOf(each.item))));
   return { ...diff, reorderings: [], questions: open };
@@ -65,12 +66,17 @@ export function excuseOrderAcrossPartitions(diff: OutputDiff, evidence: Evidence
     } else if (partitions === 'unknown' && reordering.isStale) {
       const item = reordering.expected.at(-1)!;
       const text = `${describeItem(item)} is out of order. Do that key's updates stem from several partitions?`;
-      questions.push({ problem: 'stale', item, text, answer: accepting('interleaved', item) });
+      questions.push(askAboutInterleaving(reordering, text));
     } else {
       reorderings.push(reordering);
     }
   }
   return { ...diff, reorderings, questions, excuses };
+}
+
+export function askAboutInterleaving(reordering: Reordering, text: string): Question {
+  const item = reordering.expected.at(-1)!;
+  return { problem: 'stale', item, text, shown: { reorderings: [reordering] }, answer: accepting('interleaved', item) };
 }
 
 /** The partitions from which an output may stem, and those that hold all of its possible inputs in some topic. */

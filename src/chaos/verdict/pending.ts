@@ -2,6 +2,7 @@
 import { type ChaosFlags, hasDatabase } from '../options.ts';
 import { countItems, isRow } from '../outputs/item.ts';
 import type { PendingOutput } from '../run/timing.ts';
+import { isAboutBatches } from './batches.ts';
 import type { OutputDiff } from './classification.ts';
 import { type Evidence, mayBeOverwritten } from './evidence.ts';
 import { isAccepted, withoutAccepted } from './policy.ts';
@@ -43,7 +44,8 @@ export function pendingIn(all: OutputDiff[], evidence: Evidence, flags: ChaosFla
 }
 
 function hasRevocableDifference(diff: OutputDiff, { traits }: Evidence): boolean {
-  const { expected, unexpected, extra, duplicates, reorderings, idMismatches, questions } = diff;
+  const { expected, unexpected, extra, duplicates, reorderings, idMismatches } = diff;
+  const questions = diff.questions.filter((question) => !isAboutBatches(question));
   // Nothing takes back or excuses a record or a call that a bad record has caused.
   const isFinal = traits.has('bad-record') && !expected.isTable && !isRow(expected);
   const revocable = unexpected.length - (isFinal ? extra.length : 0);

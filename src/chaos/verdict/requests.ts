@@ -58,7 +58,7 @@ export function compareAcknowledged(reference: ExpectedOutput, evidence: Evidenc
     deadLettered: [],
     reorderings: reorderings(certain, actual),
     idMismatches: [],
-    questions: resetFields.map((path) => askAboutReset(path, certain)),
+    questions: resetFields.map((path) => askAboutReset(path, certain, actual)),
     excuses,
   };
 }
@@ -119,8 +119,8 @@ function directionsOf(path: string, items: readonly Item[]): number[] {
   return [...new Set(signs)];
 }
 
-function askAboutReset(path: string, { items }: ExpectedOutput): Question {
+function askAboutReset(path: string, { items }: ExpectedOutput, actual: readonly Item[]): Question {
   const item = items.find((each) => valueAt(each, path) !== 'null')!;
   const text = `${path} in ${nameOf(item)} has gone back to an earlier value, like a counter that is kept in memory. Is that intended?`;
-  return { problem: 'changed', item, text, answer: accepting('reset-total', item) };
+  return { problem: 'changed', item, text, shown: { unexpected: actual }, answer: accepting('reset-total', item) };
 }

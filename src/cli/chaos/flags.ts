@@ -54,6 +54,11 @@ export function addChaosOptions(command: Command): Command {
       'do not fail on a problem, such as lost:broker-down or "repeated in POST /token"',
       problem,
     )
+    .option(
+      '--reject <problem>',
+      'answer no to a question, so that a problem such as "lost in invoices" counts',
+      rejected,
+    )
     .optionsGroup('Runs:')
     .option('--runs <n>', 'the number of runs with a fault (default: enough to try each kind)', atLeast(1))
     .option('--skip <fault>', 'leave out a fault, such as broker-down', collect)
@@ -84,6 +89,7 @@ const problem = scopedListOf(
   new RegExp(`^(${[...PROBLEMS, ...QUESTIONS].join('|')})(:[a-z-]+)?$`),
   `one of ${PROBLEMS.join(', ')}`,
 );
+const rejected = scopedListOf(new RegExp(`^(${PROBLEMS.join('|')})(:[a-z-]+)?$`), `one of ${PROBLEMS.join(', ')}`);
 
 function listOf(pattern: RegExp, expected: string): (text: string, earlier: string[] | undefined) => string[] {
   return (text, earlier) => {
