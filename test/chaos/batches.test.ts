@@ -1,8 +1,9 @@
+import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import type { ChaosFlags } from '../../src/chaos/options.ts';
 import { valuesIn } from '../../src/chaos/outputs/expected.ts';
 import { callsOf, type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
-import { withRebatchedRun } from '../../src/chaos/reference/batches.ts';
+import { agreeAcrossBatches, withOrderOf, withRebatchedRun } from '../../src/chaos/reference/batches.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
 import { call, expecting, inTopic, record, verdict } from './items.ts';
 
@@ -11,13 +12,13 @@ const orders = inTopic('orders', ...ORDERS.map((order) => record('ada', order)))
 const REBATCHED = { traits: new Set<Trait>(['rebatched']) };
 
 /** The reference, after runs without faults that had other batches and wrote `others`. */
-function learning(items: Item[], others: Item[][], input = orders) {
+function learning(items: Item[], others: Item[][], input = orders, waveStarts = [0]) {
   const records = input.map(({ topic, partition = 0, value }) => {
     return { topic, partition, key: null, value, headers: {}, timestamp: undefined };
   });
   let reference = {
     outputs: [expecting(items, { inputValues: valuesIn(input) })],
-    waves: [{ records, requests: [] }],
+    waves: waveStarts.map((start, index) => ({ records: records.slice(start, waveStarts[index + 1]), requests: [] })),
     traits: new Set<Trait>(),
   };
   for (const other of others) reference = withRebatchedRun(reference, new Map([[items[0]!.topic, other]]));
@@ -95,6 +96,41 @@ test('a yes does not hide a file that is overwritten, and covers no other endpoi
   expect(statusOf([...uploading('0123', '0'), ...charges.slice(1)])).toBe('failed');
 });
 
+const linesOf = (name: string | number, lines: object[]): Item[] =>
+  callsOf('(api)', `PUT /files/${name}`, lines.map((each) => JSON.stringify(each)).join('\n'));
+
+test.each([
+  ['the input has two partitions', orders.map((each, index) => ({ ...each, partition: index % 2 })), () => ({})],
+  ['a field is always 0', orders, () => ({ discount: 0 })],
+  ['only one line has a field', orders, (id: string) => (id === 'order-4' ? { coupon: 'tea' } : {})],
+])('a yes does not hide a line that a batch drops, if %s', (_, input, extraOf) => {
+  const writing = (batches: string): Item[] =>
+    batchesOf(batches).flatMap((batch, number) =>
+      linesOf(
+        number,
+        batch.map((order) => ({ ...order, ...extraOf(order.id) })),
+      ),
+    );
+  const reference = learning(writing('01 2 3'), [writing('123')], input, [0, 2, 3]);
+  const result = verdict(reference, [...input, ...writing('123')], REBATCHED, { accept: ['batched'] });
+  expect(result).toMatchObject({ status: 'failed', problem: 'lost' });
+});
+
+test.each<[string, (batch: Batch) => Item[]]>([
+  ['a checkpoint', (batch) => inUploads({ last: batch.at(-1)!.id })],
+  ['a range', (batch) => inUploads({ first: batch[0]!.id, last: batch.at(-1)!.id })],
+  ['a file with a random name', (batch) => linesOf(randomUUID(), batch)],
+])('an application that writes %s per batch is asked, and passes after a yes', (_, write) => {
+  const writing = (batches: string): Item[] => batchesOf(batches).flatMap(write);
+  const backlog = writing('0123');
+  const reference = learning(writing('01 2 3'), [writing('01 2 3'), backlog], orders, [0, 2, 3]);
+  const judged = (flags: ChaosFlags) => verdict(reference, [...orders, ...backlog], REBATCHED, flags);
+
+  expect(judged({})).toMatchObject({ status: 'undecided', question: expect.stringContaining('accept: [batched in') });
+  expect(judged({ accept: ['batched'] }).status).toBe('passed');
+  expect(judged({ reject: ['changed'] }).status).toBe('failed');
+});
+
 describe('a run whose only fault is its batches', () => {
   const judged = (expected: Item[], written: Item[], input = orders, flags = {}) =>
     verdict(learning(expected, [written], input), [...input, ...written], REBATCHED, flags);
@@ -125,5 +161,13 @@ describe('a run whose only fault is its batches', () => {
   test('fails if it runs a DELETE after a later PUT', () => {
     const calls = [call('DELETE /customers/ada'), call('PUT /customers/ada', { name: 'Ada' })];
     expect(judged(calls, calls.toReversed())).toMatchObject({ ...LOST, problem: 'stale' });
+  });
+
+  test('fails for that order even if a run without faults has had it with the same batches', () => {
+    const calls = [call('DELETE /customers/ada'), call('PUT /customers/ada', { name: 'Ada' })];
+    const expected = expecting(calls);
+    const confirmed = agreeAcrossBatches(expected, calls.toReversed(), { waves: [], traits: new Set() });
+    const { outputs } = withOrderOf({ outputs: [expected] }, { outputs: [confirmed] });
+    expect(verdict(outputs, [...orders, ...calls.toReversed()], REBATCHED)).toMatchObject({ problem: 'stale' });
   });
 });

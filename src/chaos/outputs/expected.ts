@@ -14,7 +14,10 @@ import {
 import { type Field, fieldsOf, type Item, identityOf, isWithin, textOf } from './item.ts';
 import { ignoredPaths, isInOutput } from './scope.ts';
 
-/** What runs without faults show about an output that depends on the batches. All lists hold paths. */
+/** Ends the description of a flaw, after its path. */
+export const REUSED = ' (reused)';
+
+/** What runs without faults show about an output that depends on the batches. Fields are given by their paths. */
 export interface Batching {
   /** The topic, the table, or the method and path. */
   readonly output: string;
@@ -24,6 +27,8 @@ export interface Batching {
   readonly totals: readonly string[];
   /** These describe a batch, like its first ID. In any other field, the values from the input are still required. */
   readonly envelope: readonly string[];
+  /** The results of `flawsOf` for an ID that the items of a batch share, like the name of their file. */
+  readonly toleratedFlaws: readonly string[];
 }
 
 export interface ExpectedOutput {
@@ -188,12 +193,14 @@ export function flawsOf(expected: ExpectedOutput, actual: readonly Item[]): Map<
     // The records of one batch may share a header such as a trace ID.
     if (!isId || isWithin(path, ['headers'])) return undefined;
     const owner = getOrInsert(owners, `${path} ${json}`, () => values);
-    return overlap(owner, values) ? undefined : `${path} (reused)`;
+    return overlap(owner, values) ? undefined : path + REUSED;
   };
   const entries = actual.map((item) => {
     const originals = byIdentity.get(identify(item));
     const flaws = originals === undefined ? [] : fieldsIn(originals).flatMap((field) => flawAt(field, item) ?? []);
-    return [item, flaws.filter((flaw) => !expected.toleratedFlaws.includes(flaw))] as const;
+    const batchings = expected.batchings.filter(({ output }) => isInOutput(item, output));
+    const tolerated = [expected, ...batchings].flatMap(({ toleratedFlaws }) => toleratedFlaws);
+    return [item, flaws.filter((flaw) => !tolerated.includes(flaw))] as const;
   });
   return new Map(entries.filter(([, flaws]) => flaws.length > 0));
 }

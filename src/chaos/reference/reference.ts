@@ -18,7 +18,7 @@ import type { Trait } from '../run/history.ts';
 import type { Expectation } from '../run/run.ts';
 import { RESET_ADVICE } from './advice.ts';
 import { agree, agreeWithout, attribute } from './agreement.ts';
-import { agreeAcrossBatches } from './batches.ts';
+import { agreeAcrossBatches, withOrderOf } from './batches.ts';
 import { profileCalls } from './calls.ts';
 import type { DependencyProfile, Profile } from './profile.ts';
 import { type Sample, takeSample } from './sample.ts';
@@ -130,8 +130,9 @@ export async function establishReference(setup: Setup): Promise<Reference> {
     return isBatched ? agreeAcrossBatches(expected, other, reference) : agree(expected, other, traits);
   });
   checkStateChanges(agreed, second);
+  const established = { ...reference, outputs: agreed };
   // Without other batches to compare, each run would wait for the items of the reference.
-  return isBatched ? confirmReference(setup, { ...reference, outputs: agreed }) : { ...reference, outputs: agreed };
+  return isBatched ? withOrderOf(established, await confirmReference(setup, established)) : established;
 }
 
 /**
