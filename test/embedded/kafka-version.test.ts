@@ -152,7 +152,9 @@ describe.each([
 
   test('a delay header is stored like any other, in a batch of any size', async () => {
     await using samsa = await start({ kafkaVersion: '4.4', topics: { orders: 1 } });
-    const client = await connect(samsa);
+    const client = await connect(
+      'leaderOf' in samsa ? { addresses: [(await samsa.leaderOf('orders')).address] } : samsa,
+    );
     const batches = [{}, { compression: 'gzip' }, { compression: 'gzip', valueBytes: 900_000 }] as const;
     for (const batch of batches) {
       expect(await produceWith(client, -1, { ...batch, header: 'samsa-delay-ms' })).toBe(ErrorCode.NONE);
