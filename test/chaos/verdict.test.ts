@@ -306,3 +306,8 @@ test.each([
     [...values].map((value) => (value === '-' ? call('DELETE /status') : call('PUT /status', { value })));
   expect(verdict([expecting(calls(wanted))], calls(sent), {}, { exactlyOnce: true })).toMatchObject(result);
 });
+
+test("an element that a path's last PUT lacks is lost, because no later call replaces it", () => {
+  const body = (...values: string[]) => values.map((value) => ({ ...call('PUT /file', { value }), update: 0 }));
+  expect(verdict([expecting(body('a', 'b'))], body('b'), {})).toMatchObject(failed('lost'));
+});

@@ -18,7 +18,9 @@ export function askAboutSkippedUpdates(diff: OutputDiff): OutputDiff {
   const updatesByPath = Map.groupBy(expected.items.filter(isPutOrDelete), keyOf);
   const endsAsExpected = (item: Item): boolean => {
     const updates = updatesByPath.get(keyOf(item)) ?? [];
-    return updates.length > 1 && lastCalls.has(identify(updates.at(-1)!));
+    const last = updates.at(-1);
+    const isPartOfLast = item.update !== undefined && item.update === last?.update;
+    return updates.length > 1 && !isPartOfLast && lastCalls.has(identify(last!));
   };
 
   const skipped = diff.missing.filter((item) => isPutOrDelete(item) && !diff.changes.has(item) && endsAsExpected(item));
