@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import type { ChaosFlags } from '../../src/chaos/options.ts';
-import { valuesIn } from '../../src/chaos/outputs/expected.ts';
+import { compareContents } from '../../src/chaos/outputs/contents.ts';
+import { exactly, valuesIn } from '../../src/chaos/outputs/expected.ts';
 import { callsOf, type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
 import { agreeAcrossBatches, withOrderOf, withRebatchedRun } from '../../src/chaos/reference/batches.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
@@ -78,6 +79,18 @@ test('a yes does not hide a changed value inside a batch', () => {
   const reference = learning(writing('01 2 3'), [writing('0123')]);
   const result = verdict(reference, [...orders, ...writing('0 123', 'order-3')], {}, { accept: ['batched'] });
   expect(result.status).toBe('failed');
+});
+
+test.each([
+  ['cents', 100, true],
+  ['cents', 99, false],
+  ['id', 99, true],
+])('without a field that stays the same, a missing %s of %i from the input is a loss: %s', (name, value, isLoss) => {
+  const kept = call('POST /files', { [name]: 500 });
+  const dropped = call('POST /files', { [name]: value });
+  const expected = { ...exactly('(api)', [kept, dropped]), inputValues: new Set(['500', String(value)]) };
+  const batching = { output: 'POST /files', contents: [], totals: [], envelope: [], toleratedFlaws: [] };
+  expect(compareContents(expected.items, [kept], batching, expected).missing).toEqual(isLoss ? [dropped] : []);
 });
 
 test('a yes does not hide a file that is overwritten, and covers no other endpoint', () => {

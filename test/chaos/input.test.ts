@@ -30,6 +30,16 @@ test('other deliveries keep the order of the waves', () => {
 });
 
 test.each([
+  [10, []],
+  [11, [1]],
+  [12, [2]],
+])('of %i records, the first ten arrive one at a time, and the rest as %j', (length, rest) => {
+  const many = Array.from({ length }, (_, index) => ({ ...records[0]!, value: `a${index}` }));
+  const sizes = delivered(wavesOf(many, []), 'one-by-one').map((wave) => wave.records.length);
+  expect(sizes).toEqual([...Array(10).fill(1), ...rest]);
+});
+
+test.each([
   [1, []],
   [3, ['at-once']],
   [4, ['at-once', 'one-by-one']],
