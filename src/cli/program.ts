@@ -97,7 +97,7 @@ export async function createProgram(args: readonly string[]): Promise<CommandTyp
     const done = (exitCode: number): void => {
       process.exitCode = exitCode;
     };
-    addClientCommands(program, { environment: processEnvironment, onLoaded: tuneEngineLater, done });
+    addClientCommands(program, { environment: processEnvironment, onLoaded: () => tuneEngineLater('client'), done });
 
     // Add shell completion last, because it covers only the commands that have been registered so far. The generated
     // shell script calls `samsa complete`.
@@ -222,7 +222,7 @@ async function runTestCluster(
     onReady() {
       whenReady();
       // Many test brokers end within a second.
-      tuneEngineLater();
+      tuneEngineLater('broker');
     },
   });
 }
@@ -246,7 +246,7 @@ async function runSingleNode(common: CommonStartOptions, isSupervised: boolean):
     async onReady(address, httpUrl) {
       if (isSupervised) process.send?.({ address, httpUrl });
       whenReady();
-      tuneEngine();
+      tuneEngine('broker');
     },
   });
 }

@@ -95,7 +95,7 @@ test('a start of over a second sets no V8 flag, which would invalidate the compi
 
 test('a test broker that keeps running tunes the collector', async () => {
   const script = `
-    builtin('node:v8').setFlagsFromString = (flag) => flag.includes('soft-trigger') && report();
+    builtin('node:v8').setFlagsFromString = (flag) => flag.includes('external-memory') && report();
     process.argv.push('start', '--test');
     await import('./dist/cli/main.js');`;
 

@@ -27,7 +27,7 @@ export function addDumpLogCommand(program: Command): void {
     .addHelpText('after', '\nExit code: 0 all files are valid, 1 a file is damaged, 2 invalid arguments.')
     .action(async (files: string[], flags: DumpLogFlags) => {
       const { dumpLogFiles } = await import('./dump-log.ts');
-      tuneEngineLater();
+      tuneEngineLater('client');
       const { stdout, stderr } = process;
       process.exitCode = await dumpLogFiles(files, flags, { stdout, stderr });
     });

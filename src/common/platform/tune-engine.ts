@@ -3,16 +3,28 @@ import { setTimeout } from './real-time.ts';
 /** A process that ends sooner would lose more by tuning than it gains. */
 const TUNE_AFTER_MS = 1000;
 
+/**
+ * By default, V8 counts buffers against the limit of the old generation, and so runs several full collections per
+ * second for buffers that a minor collection would free. The soft trigger saves the most CPU time, but V8 then reaches
+ * the limit without marking incrementally, and pauses several times as long. That would raise a broker's p99 latency.
+ */
+const FOR_BUFFERS = {
+  broker: '--external-memory-accounted-in-global-limit',
+  client: '--incremental-marking-soft-trigger=75',
+} as const;
+
+type Role = keyof typeof FOR_BUFFERS;
+
 /** Tunes V8 if the process goes on for a while. Call it when `tuneEngine` may be called. It keeps no process alive. */
-export function tuneEngineLater(): void {
-  setTimeout(tuneEngine, TUNE_AFTER_MS).unref();
+export function tuneEngineLater(role: Role): void {
+  setTimeout(() => tuneEngine(role), TUNE_AFTER_MS).unref();
 }
 
 /**
  * Sets V8 flags that improve latency and memory use. Call it only once the code for startup is loaded: V8 rejects
  * cached code that was compiled with other flags, both Node's own and the compile cache (ADR 0242).
  */
-export function tuneEngine(): void {
+export function tuneEngine(role: Role): void {
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   // Disable pretenuring. With it, long-waiting requests cause V8 to allocate the objects of later requests in the old
   // generation, where they keep entire requests alive. The resulting full garbage collections increase a work queue's
@@ -21,7 +33,5 @@ export function tuneEngine(): void {
   // Limit heap growth to twice the size of the live data. By default, V8 lets the heap grow to four times that size
   // before collecting garbage, so memory use would far exceed the configured limits.
   setFlagsFromString('--heap-growing-percent=100');
-  // Start a full collection when three quarters of the heap's room are used. By default, V8 runs several per second for
-  // buffers that a minor collection would free, which takes a third of the CPU time of producing over HTTP.
-  setFlagsFromString('--incremental-marking-soft-trigger=75');
+  setFlagsFromString(FOR_BUFFERS[role]);
 }
