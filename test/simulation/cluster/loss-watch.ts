@@ -109,7 +109,19 @@ export class LossWatch {
    * loss was unavoidable.
    */
   check(node: Node, partition: Partition): void {
-    if (partition.isLeader && partition.leader.hasBegun) this.#checkLeader(node, partition);
+    if (!partition.isLeader) return;
+    if (partition.leader.hasBegun) this.#checkLeader(node, partition);
+    else this.#noteLateCommit(node, partition);
+  }
+
+  /** A leader that stays in office begins its next epoch only after the current flush, which can commit records. */
+  #noteLateCommit(node: Node, partition: Partition): void {
+    const { name, log } = partition;
+    const last = this.#leaderLogs.get(name);
+    const epochs = this.#committed.get(name);
+    if (last?.log !== log || epochs === undefined || log.highWatermark <= (epochs.get(last.leaderEpoch) ?? 0)) return;
+    epochs.set(last.leaderEpoch, log.highWatermark);
+    this.#noteHolders(node, partition);
   }
 
   #checkLeader(node: Node, partition: Partition): void {
