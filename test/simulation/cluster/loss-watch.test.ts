@@ -2,12 +2,16 @@
  * Tests which data losses after a leader election the simulation accepts as unavoidable, and which it reports as
  * violations.
  */
-import { expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { Follower } from '../../../src/broker/replication/follower.ts';
+import { Leader } from '../../../src/broker/replication/leader.ts';
 import { listOffsets } from '../../../src/client/consume/offsets.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import * as api from '../../support/apis.ts';
 import { imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
+import { replace } from '../planted-bug.ts';
 import { intactBatches } from './replica-watch.ts';
 import { bootPrepared, incomplete, WITHOUT_FLUSHES } from './run-cluster.ts';
 import { TroubledCluster } from './troubled-cluster.ts';
@@ -122,4 +126,60 @@ it('reports a violation if lost records still exist on the disk of another repli
     );
     return;
   }
+});
+
+describe('a leader whose next epoch waits for a flush', () => {
+  /** Removes all but `kept` followers during the flush of a record that no follower has. */
+  async function betweenEpochs(kept: number) {
+    const world = new TroubledCluster(1);
+    await bootPrepared(world, IDS);
+    await world.finish(world.createTopic(world.nodes[0]!, TOPIC, 3, { 'min.insync.replicas': '1' }, 1));
+    await recovered(world);
+    const { leader, replicas } = imageOf(world.nodes[0]!).topicsByName.get(TOPIC)!.partitions.get(0)!;
+    const { machine, broker } = world.nodes.find(({ id }) => id === leader)!;
+    const partition = broker.replicas.find(TOPIC, 0)!;
+    onTestFinished(replace(Follower.prototype, 'take', () => () => new Promise(() => {})));
+
+    const client = world.newClient();
+    const producer = new Producer(client);
+    const delivery = await world.finish(producer.prepare(TOPIC, [{ partition: 0, value: '0' }]));
+    machine.flushMs = 300;
+    const sent = producer.deliver(delivery, { acks: -1 });
+    await world.until('the record is being flushed', () => partition.log.logEndOffset === 1, SOON_MS);
+    await world.run(10);
+    machine.flushMs = 1;
+
+    const partitions = [{ partitionIndex: 0, replicas: replicas.slice(0, 1 + kept) }];
+    const any = await world.finish(client.any());
+    await world.finish(any.send(api.alterPartitionReassignments, { topics: [{ name: TOPIC, partitions }] }));
+    await world.until('the leader is between two epochs', () => !partition.leader.hasBegun, SOON_MS);
+    return { world, partition, sent };
+  }
+
+  it('may acknowledge a record once that flush has committed it, and no earlier', async () => {
+    const { world, sent } = await betweenEpochs(0);
+    expect(() => world.losses.checkAcknowledged(PARTITION, 0)).toThrow('early acknowledgement');
+
+    await world.settled('the send ends', sent, SOON_MS);
+    expect(await sent).toMatchObject([{ error: null, offset: 0 }]);
+    expect(() => world.losses.checkAcknowledged(PARTITION, 0)).not.toThrow();
+  });
+
+  it('is reported if it commits a record that an in-sync follower lacks', async () => {
+    const { world, partition, sent } = await betweenEpochs(1);
+    const { log } = partition;
+    onTestFinished(
+      replace(
+        Leader.prototype,
+        'advanceHighWatermark',
+        (advance) =>
+          function (this: Leader) {
+            if (this.hasBegun || this !== partition.leader) return advance.call(this);
+            log.updateHighWatermark(log.durableOffset);
+            return true;
+          },
+      ),
+    );
+    await expect(world.settled('the send ends', sent, SOON_MS)).rejects.toThrow('of the in-sync replicas ends at 0');
+  });
 });

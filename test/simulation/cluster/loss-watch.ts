@@ -110,42 +110,34 @@ export class LossWatch {
    */
   check(node: Node, partition: Partition): void {
     if (!partition.isLeader) return;
-    if (partition.leader.hasBegun) this.#checkLeader(node, partition);
-    else this.#noteLateCommit(node, partition);
-  }
+    const { name, log, leader } = partition;
+    const epochs = getOrInsert(this.#committed, name, () => new Map<number, number>());
+    if (leader.hasBegun && !epochs.has(partition.leaderEpoch)) this.#checkNewEpoch(node, partition, epochs);
 
-  /** A leader that stays in office begins its next epoch only after the current flush, which can commit records. */
-  #noteLateCommit(node: Node, partition: Partition): void {
-    const { name, log } = partition;
+    // A leader that stays in office begins its next epoch only after the current flush, which can commit records.
     const last = this.#leaderLogs.get(name);
-    const epochs = this.#committed.get(name);
-    if (last?.log !== log || epochs === undefined || log.highWatermark <= (epochs.get(last.leaderEpoch) ?? 0)) return;
-    epochs.set(last.leaderEpoch, log.highWatermark);
-    this.#noteHolders(node, partition);
+    if (!leader.hasBegun && last?.log !== log) return;
+    const { leaderEpoch } = leader.hasBegun ? partition : last!;
+    epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, log.highWatermark));
+    if (leaderEpoch === last?.leaderEpoch) this.#noteHolders(node, partition);
   }
 
-  #checkLeader(node: Node, partition: Partition): void {
+  #checkNewEpoch(node: Node, partition: Partition, epochs: Map<number, number>): void {
     const { name, leaderEpoch, log } = partition;
-    const epochs = this.#committed.get(name) ?? new Map<number, number>();
-    this.#committed.set(name, epochs);
-    if (!epochs.has(leaderEpoch)) {
-      const startOffset = log.endOffsetForEpoch(leaderEpoch - 1)?.endOffset ?? 0;
-      const ahead = [...epochs].filter(([epoch, committed]) => epoch < leaderEpoch && committed > startOffset);
-      if (ahead.length > 0) {
-        const endOffset = Math.max(...ahead.map(([, end]) => end));
-        if (partition.topicPartition.topic === UNCLEAN_TOPIC) {
-          this.#checkUnclean(node, partition, startOffset, endOffset);
-        } else {
-          this.excused.push(this.#excuse(node, partition, startOffset, endOffset));
-        }
-      }
-      for (const [epoch] of ahead) epochs.set(epoch, startOffset);
-      if (leaderEpoch > (this.#leaderLogs.get(name)?.leaderEpoch ?? -1)) {
-        this.#leaderLogs.set(name, { leaderEpoch, log });
+    const startOffset = log.endOffsetForEpoch(leaderEpoch - 1)?.endOffset ?? 0;
+    const ahead = [...epochs].filter(([epoch, committed]) => epoch < leaderEpoch && committed > startOffset);
+    if (ahead.length > 0) {
+      const endOffset = Math.max(...ahead.map(([, end]) => end));
+      if (partition.topicPartition.topic === UNCLEAN_TOPIC) {
+        this.#checkUnclean(node, partition, startOffset, endOffset);
+      } else {
+        this.excused.push(this.#excuse(node, partition, startOffset, endOffset));
       }
     }
-    epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, log.highWatermark));
-    if (leaderEpoch === this.#leaderLogs.get(name)?.leaderEpoch) this.#noteHolders(node, partition);
+    for (const [epoch] of ahead) epochs.set(epoch, startOffset);
+    if (leaderEpoch > (this.#leaderLogs.get(name)?.leaderEpoch ?? -1)) {
+      this.#leaderLogs.set(name, { leaderEpoch, log });
+    }
   }
 
   /** Call this when an acks=all write is acknowledged. Throws a `Violation` if the write has not been committed yet. */
