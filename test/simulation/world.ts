@@ -11,6 +11,7 @@ import { SimulatedNetwork } from '../../src/common/platform/simulation/simulated
 import { Violation } from '../broker/raft/simulation/safety.ts';
 import { underProfile, waitsOn } from '../support/disk-profiles/profiles.ts';
 import { VirtualTime } from '../support/virtual-time.ts';
+import { watchCoordinators } from './coordinator-watch.ts';
 
 /** The program that a machine runs on every start. Rejects on a fatal error. */
 export type Program = (ports: ProcessPorts) => Promise<void>;
@@ -49,6 +50,7 @@ export class World {
         this.#trace = crc32(segment, crc32(`${this.time.monotonic()} ${from} ${to} `, this.#trace));
       },
     });
+    this.always(watchCoordinators());
   }
 
   /** A hash that is equal for two runs if they sent the same data at the same times. */
