@@ -57,6 +57,7 @@ export function logConfigFor(
   const { settings } = broker;
   const number = (name: ImplementedTopicKey): number => Number(topicValue(settings, overrides, name).value);
   const text = (name: ImplementedTopicKey): string => topicValue(settings, overrides, name).text;
+  const ownLimit = (name: ImplementedTopicKey): number => (overrides.has(name) ? number(name) : -1);
 
   const internalSegmentBytes = topicValue(settings, overrides, 'internal.segment.bytes').value;
   const tiering = tieringOf(topicTexts(settings, overrides));
@@ -72,10 +73,8 @@ export function logConfigFor(
     segmentJitterMs: number('segment.jitter.ms'),
     segmentIndexBytes: number('segment.index.bytes'),
     retentionMs: number('retention.ms'),
-    isDefaultRetention:
-      !overrides.has('retention.ms') &&
-      !topicKeys['retention.ms'].brokerKeys.some((key) => settings.originals.has(key)),
     retentionBytes: number('retention.bytes'),
+    ownRetention: { retentionMs: ownLimit('retention.ms'), retentionBytes: ownLimit('retention.bytes') },
     indexIntervalBytes: number('index.interval.bytes'),
     maxMessageBytes: number('max.message.bytes'),
     maxDecompressedMessageBytes: number('max.decompressed.message.bytes'),

@@ -13,10 +13,10 @@ export interface LogConfig {
   readonly segmentIndexBytes: number;
   /** `retention.ms`; −1 means no limit. */
   readonly retentionMs: number;
-  /** Whether neither the topic nor the broker sets `retention.ms`. It then spares the unfinished jobs of queues. */
-  readonly isDefaultRetention: boolean;
   /** `retention.bytes`; −1 means no limit. */
   readonly retentionBytes: number;
+  /** The retention that the topic itself sets. Only this deletes the unfinished jobs of queues. */
+  readonly ownRetention: Pick<LogConfig, 'retentionMs' | 'retentionBytes'>;
   /** `index.interval.bytes` */
   readonly indexIntervalBytes: number;
   /** `max.message.bytes`: the maximum size of a batch. */
@@ -113,8 +113,8 @@ export const defaultLogConfig: LogConfig = {
   segmentJitterMs: 0,
   segmentIndexBytes: 10 * 1024 ** 2,
   retentionMs: WEEK_MS,
-  isDefaultRetention: true,
   retentionBytes: -1,
+  ownRetention: { retentionMs: -1, retentionBytes: -1 },
   indexIntervalBytes: 4096,
   maxMessageBytes: 1_048_588,
   maxDecompressedMessageBytes: 2_147_483_639,

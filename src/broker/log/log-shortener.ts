@@ -303,13 +303,13 @@ export class LogShortener {
   async dueRecords(): Promise<DueRecords | undefined> {
     const log = this.#log;
     const bounds = this.#retentionBounds();
-    const endWith = async (retentionMs: number): Promise<number | undefined> => {
-      const last = (await segmentsToDelete([...log.segments.values()], { ...bounds, retentionMs })).at(-1);
+    const endWith = async (limits: Partial<RetentionBounds>): Promise<number | undefined> => {
+      const last = (await segmentsToDelete([...log.segments.values()], { ...bounds, ...limits })).at(-1);
       return last && (log.segments.higher(last.baseOffset)?.[0] ?? bounds.logEndOffset);
     };
-    const dueEnd = await endWith(bounds.retentionMs);
+    const dueEnd = await endWith({});
     if (dueEnd === undefined) return undefined;
-    return { dueEnd, explicitEnd: log.config.isDefaultRetention ? ((await endWith(-1)) ?? 0) : dueEnd };
+    return { dueEnd, explicitEnd: Math.min(dueEnd, (await endWith(log.config.ownRetention)) ?? 0) };
   }
 
   async deleteOldSegments(resumeAppends: () => void, allowedEnd = Number.POSITIVE_INFINITY): Promise<number> {

@@ -5,6 +5,7 @@ import { JOB_HEADROOM_BYTES, LARGE_JOB_BYTES } from '../../../protocol/samsa/que
 import { DESCRIBE_DELAYED_MESSAGES } from '../../../protocol/samsa/schema/describe-delayed-messages.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
 import { alterConfigs, type DescribedConfig, describeConfigs } from '../resources/configs.ts';
+import { DEFAULT_RETENTION_MS } from '../resources/retention.ts';
 import { createTopic } from '../resources/topics.ts';
 
 type Limit = Pick<DescribedConfig, 'name' | 'value' | 'configSource' | 'synonyms'>;
@@ -12,10 +13,8 @@ type Limit = Pick<DescribedConfig, 'name' | 'value' | 'configSource' | 'synonyms
 const RETENTION_MS = 'retention.ms';
 const MESSAGE_BYTES = 'max.message.bytes';
 const CLEANUP_POLICY = 'cleanup.policy';
-const BROKER_RETENTION_KEYS = ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'];
-const WEEK_MS = 604_800_000;
 const KAFKA_DEFAULTS: readonly Limit[] = Object.entries({
-  [RETENTION_MS]: String(WEEK_MS),
+  [RETENTION_MS]: String(DEFAULT_RETENTION_MS),
   'retention.bytes': '-1',
   [MESSAGE_BYTES]: '1048588',
 }).map(([name, value]) => ({ name, value, configSource: ConfigSource.DEFAULT_CONFIG, synonyms: [] }));
@@ -27,8 +26,8 @@ export const FIT_KEYS = [CLEANUP_POLICY, MESSAGE_BYTES];
 
 /**
  * Returns the configs for a new topic that receives jobs from `sources`: no compaction, room for their largest job, and
- * their highest retention where that exceeds the broker's default. Ignores missing sources, and assumes Kafka's defaults
- * for those whose configs the user may not describe.
+ * on Apache Kafka their highest retention where that exceeds the broker's default. Ignores missing sources, and assumes
+ * Kafka's defaults for those whose configs the user may not describe.
  */
 export async function jobRetention(
   cluster: Cluster,
@@ -47,9 +46,10 @@ export async function jobRetention(
   // The response omits the defaults unless the user has DescribeConfigs on the new topic, so the limits that the
   // sources inherit from the broker are compared too.
   const defaults = await createTopic(cluster, { name }, { validateOnly: true });
-  const coveredMs = await coveredRetentionMs(cluster);
+  // Samsa's default retention spares unfinished jobs, whereas a stored limit would delete them (ADR 0335).
+  const storesLimits = !(await isSamsa(cluster));
   for (const { name: key, value } of retentions) {
-    if (value === null || (key === RETENTION_MS && limitOf(value) <= coveredMs)) continue;
+    if (value === null || (Number(value) >= 0 && !storesLimits)) continue;
     const current = configs[key] ?? defaults.configs?.find((config) => config.name === key)?.value;
     if (limitOf(value) > limitOf(current ?? '0')) configs[key] = value;
   }
@@ -108,23 +108,6 @@ async function neededBytes(cluster: Cluster, limits: readonly Limit[]): Promise<
 
 async function isSamsa(cluster: Cluster): Promise<boolean> {
   return (await cluster.any()).versionOf(DESCRIBE_DELAYED_MESSAGES[0]) !== undefined;
-}
-
-/**
- * The longest retention that a new topic need not store. Samsa's default retention spares unfinished jobs, so it is longer
- * than any finite one (ADR 0335), whereas a stored one would delete them.
- */
-async function coveredRetentionMs(cluster: Cluster): Promise<number> {
-  if (!(await isSamsa(cluster))) return -1;
-  const { brokers } = await cluster.metadata([]);
-  const broker = { type: ConfigResourceType.BROKER, name: String(brokers[0]?.nodeId) };
-  try {
-    const configs = await describeConfigs(cluster, broker, { keys: BROKER_RETENTION_KEYS });
-    return configs.every(({ configSource }) => configSource === ConfigSource.DEFAULT_CONFIG) ? Number.MAX_VALUE : -1;
-  } catch (failure) {
-    if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return WEEK_MS;
-    throw failure;
-  }
 }
 
 async function limitsOfAll(cluster: Cluster, names: readonly string[]): Promise<Limit[]> {

@@ -32,12 +32,11 @@ const WEEK = { 'log.retention.hours': 168 };
 
 test.each([
   { retentionMs: -1, retryDelayMs: 0, configs: {}, expected: '-1' },
-  { retentionMs: 2_592_000_000, retryDelayMs: 1, configs: WEEK, expected: '2592000000' },
   { retentionMs: 3_600_000, retryDelayMs: 1, configs: WEEK, expected: undefined },
   // The default retention keeps unfinished jobs for longer than that.
-  { retentionMs: 2_592_000_000, retryDelayMs: 1, configs: {}, expected: undefined },
+  { retentionMs: 2_592_000_000, retryDelayMs: 1, configs: WEEK, expected: undefined },
 ])(
-  "retries and dead letters inherit retention.ms=$retentionMs only if it exceeds the broker's, with $configs",
+  'retries and dead letters inherit retention.ms=$retentionMs only if it is unlimited, with $configs',
   async ({ retentionMs, retryDelayMs, configs, expected }) => {
     const broker = await start({ configs });
     await broker.createTopic('jobs', { configs: { 'retention.ms': retentionMs } });
@@ -138,7 +137,7 @@ test.each([{ hidden: ['samsa.retry.jobs'] }, { hidden: ['samsa.retry.jobs', 'job
     const worker = jobs.process(() => Promise.reject(new Error('no')));
     await Promise.all([new Promise((resolve) => worker.once('failed', resolve)), jobs.add(1, { topic: 'jobs' })]);
     await allow('all');
-    expect(await retentionOf(broker, 'samsa.retry.jobs')).toBe('604800000');
+    expect(await retentionOf(broker, 'samsa.retry.jobs')).toBeUndefined();
   },
 );
 

@@ -26,7 +26,7 @@ export interface RetentionBounds {
 /** The offsets below which retention is about to delete a log's records. */
 export interface DueRecords {
   readonly dueEnd: number;
-  /** The part of it that a limit demands which a user has set. */
+  /** The part of it that the topic's own limits demand, as opposed to the broker's defaults. */
   readonly explicitEnd: number;
 }
 

@@ -1,9 +1,10 @@
 /**
- * Keeps the default retention from deleting the unfinished jobs and dead letters of queues, and reports those that an
- * explicit retention deletes (ADR 0335).
+ * Keeps the default retention from deleting the unfinished jobs and dead letters of queues, and reports those that a
+ * topic's own retention deletes (ADR 0335).
  */
 import { isRetriable, toKafkaError } from '../../../../protocol/errors.ts';
 import type { Finding } from '../../../../protocol/samsa/broker-reports.ts';
+import { isBeingRestored } from '../../../../protocol/samsa/mirror.ts';
 import { retryTopicOf } from '../../../../protocol/samsa/scheduling.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { inParallel } from '../../../common/async/in-parallel.ts';
@@ -91,7 +92,8 @@ export class QueueRetention implements RetentionGuard {
     const { clock, logger } = this.#ports;
     const { dueEnd, explicitEnd } = due;
     const partition = this.#serving?.replicas.find(topic, index);
-    if (partition === undefined) return explicitEnd;
+    // A restore writes the offsets of a queue after its records, so until then any record may be a job.
+    if (partition === undefined || isBeingRestored(partition.log.config.mirror)) return explicitEnd;
 
     // A follower deletes what its leader has deleted.
     const { logStartOffset } = partition.log;
@@ -203,7 +205,7 @@ function lossFinding(loss: JobLoss): Finding {
   return {
     status: 'warning',
     text: `retention has deleted ${count(loss.count, loss.kind)} of queue ${groupId} from ${partitionName(loss)}`,
-    advice: 'A retention limit that is set on the topic or the brokers also applies to jobs. Raise or remove it.',
+    advice: 'A retention limit that is set on the topic also applies to jobs. Raise or remove it.',
     commands: [suggest("See the topic's configs", shellCommand`samsa config get topic ${topic} --all`)],
     topics: [topic],
   };

@@ -133,11 +133,14 @@ export class TieredPartition {
     await partition.log.settled();
     await this.remote.gaps.search(partition.log.logStartOffset);
     signal.throwIfAborted();
-    const dueEnd = retainedFrom(this.remote, this.#ports.expiryClock.now());
+    const nowMs = this.#ports.expiryClock.now();
+    const { retentionBytes, ownRetention } = partition.log.config;
+    const dueEnd = retainedFrom(this.remote, nowMs, retentionBytes);
     let start = dueEnd;
     if (dueEnd > partition.log.logStartOffset) {
       // At the beginning of time, only the size limit applies.
-      const explicitEnd = partition.log.config.isDefaultRetention ? retainedFrom(this.remote, -Infinity) : dueEnd;
+      const ownNowMs = ownRetention.retentionMs < 0 ? -Infinity : nowMs;
+      const explicitEnd = retainedFrom(this.remote, ownNowMs, ownRetention.retentionBytes);
       start = await partition.log.tiered.allowedEnd({ dueEnd, explicitEnd });
       signal.throwIfAborted();
     }
@@ -169,7 +172,7 @@ export class TieredPartition {
  * The log start offset after applying `retention.ms` and `retention.bytes`, which count local and remote records
  * together.
  */
-function retainedFrom(remote: RemoteLog, nowMs: number): number {
+function retainedFrom(remote: RemoteLog, nowMs: number, retentionBytes: number): number {
   const { log } = remote.partition;
   const { lineage } = remote;
   const spans = lineage.spans.slice(lineage.indexOf(log.logStartOffset));
@@ -180,8 +183,7 @@ function retainedFrom(remote: RemoteLog, nowMs: number): number {
   const first = remote.all.find(({ state, endOffset }) => state === 'copyFinished' && endOffset >= log.logStartOffset);
   const available = Math.min(first?.startOffset ?? log.localStartOffset, log.localStartOffset);
   let start = Math.max(log.logStartOffset, Math.min(available, log.damagedFrom ?? available));
-  const { cleanupPolicy, retentionBytes } = log.config;
-  if (!cleanupPolicy.has('delete')) return start;
+  if (!log.config.cleanupPolicy.has('delete')) return start;
   // Where segments overlap, count the shared records once.
   const sizes = spans.map(({ segment: { startOffset, endOffset, sizeBytes }, end }, at) => {
     const from = Math.max(startOffset, spans[at - 1]?.end ?? 0);
