@@ -57,7 +57,7 @@ const MAX_PASSES = 4;
 /** Limits the omissions that a backup stores, because there can be one for each group. */
 const MAX_OMISSIONS = 20;
 const NEVER_BACKED_UP =
-  'open transactions, broker configs, passwords, delegation tokens, transactional IDs and the settings of queues that have never run are never backed up, nor is anything that ACLs hide from this user';
+  'open transactions, broker configs, passwords, delegation tokens and transactional IDs are never backed up, nor is anything that ACLs hide from this user';
 
 export async function takeBackup(cluster: Cluster, store: Store, options: BackupOptions): Promise<BackupResult> {
   const passes: Passes = {

@@ -5,6 +5,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { alterConfigs } from '../../client/resources/configs.ts';
+import { declaredQueues } from '../../client/share/queue-settings.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { someOf } from '../../common/text/wording.ts';
 import { aclFinder, aclKey, isPattern, readAcls } from '../copy/acls.ts';
@@ -28,9 +29,11 @@ export async function readClusterState(
     unlessRefused(cluster, `${what} are not backed up`, warn, read);
   // Skip classic groups. They have no configs, and clusters that support only classic groups reject requests for group
   // configs.
-  const groups = (await listGroups(cluster)).filter(({ type }) => type !== 'classic');
+  const groups = await listGroups(cluster);
+  const configurable = groups.filter(({ type }) => type !== 'classic').map(({ groupId }) => groupId);
+  const declared = await optional('queues without a worker', () => declaredQueues(cluster, groups, topics));
   const groupConfigs = [];
-  for (const { groupId: group } of groups) {
+  for (const group of [...configurable, ...(declared ?? [])]) {
     const configs = await optional(`the configs of group ${group}`, () => configsOfGroup(cluster, group));
     if (configs !== undefined && Object.keys(configs).length > 0) groupConfigs.push({ group, configs });
   }

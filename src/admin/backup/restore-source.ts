@@ -346,7 +346,8 @@ function mergeTopics(
 
     return {
       ...topic,
-      configs: (isMainLater && oldTopic?.configs) || topic.configs,
+      configs: ((isMainLater && oldTopic) || topic).configs,
+      inheritedLimits: ((isMainLater && oldTopic) || topic).inheritedLimits,
       partitions,
       damaged: [],
       warnings,

@@ -13,7 +13,13 @@ import type { Store } from '../../common/storage/store.ts';
 import { someOf } from '../../common/text/wording.ts';
 import { addAcls } from '../copy/acls.ts';
 import { type CopyOutcome, CopySummary } from '../copy/copy-summary.ts';
-import { type GroupConfigs, withKnownConfigs, withoutLocalDeadLetters } from '../copy/group-configs.ts';
+import {
+  areOfQueue,
+  type GroupConfigs,
+  topicsWithJobs,
+  withKnownConfigs,
+  withoutLocalDeadLetters,
+} from '../copy/group-configs.ts';
 import {
   type GroupOffset,
   groupsInUse,
@@ -26,7 +32,7 @@ import { hiddenTopics } from '../copy/hidden-topics.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import type { RegistrySnapshot } from '../copy/registry-snapshot.ts';
 import { copySchemas, originOf } from '../copy/schemas.ts';
-import { withSourceDefaults } from '../copy/topics.ts';
+import { withOwnLimitsOnly, withSourceDefaults } from '../copy/topics.ts';
 import {
   CLUSTER_SPECIFIC_NOTE,
   checkMirrorSupport,
@@ -118,19 +124,24 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const groups = new Set(plan.offsets.map(({ group }) => group));
   if (!isPromoting) skipGroups(context, plan, groups, await groupsInUse(cluster, plan.offsets));
   const groupConfigs = await selectGroupConfigs(context, plan, groups);
+  const queueTopics = restoredQueueTopics(plan, groups, groupConfigs);
 
   // The steps from here on change the cluster, unless this is a dry run.
   const resumed = await configureUnfinished(cluster, targets, unfinished, options, summary);
-  checkRetention(context, plan, resumed, isPromoting);
+  checkRetention(context, plan, queueTopics, resumed, isPromoting);
   const schemaRecords = await restoreSchemas(cluster, source, plan.schemas, targets, options, summary);
 
   if (options.dryRun !== true) {
     options.signal.throwIfAborted();
     if (!isPromoting) {
       const replaced = await deleteUnusedTopics(context, existing);
-      await restoreTopics(context, plan, [...missing, ...replaced]);
-      await addQuotas(cluster, plan.quotas, summary.omit);
+      const created = [...missing, ...replaced].map((topic) =>
+        queueTopics.has(topic.name) ? sparingJobs(context, topic) : topic,
+      );
+      // Retention spares jobs only once their queue has its configs.
       await addGroupConfigs(cluster, groupConfigs, summary.omit);
+      await restoreTopics(context, plan, created);
+      await addQuotas(cluster, plan.quotas, summary.omit);
       await plan.delayed.copyTo(cluster);
       await restoreGroupOffsets(context, plan, groups);
     }
@@ -216,26 +227,66 @@ async function selectGroupConfigs(
   plan: RestorePlan,
   groups: ReadonlySet<string>,
 ): Promise<GroupConfigs[]> {
-  const archivedConfigs = plan.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
+  const kept = keptNames(targets);
+  const positioned = new Set(plan.offsets.map(({ group }) => group));
+  // A queue without offsets belongs to the topic with its name.
+  const isDeclared = (each: GroupConfigs) => kept.has(each.group) && !positioned.has(each.group) && areOfQueue(each);
+  const archivedConfigs = plan.groupConfigs.filter(
+    (each) => plan.isWhole || groups.has(each.group) || isDeclared(each),
+  );
   const newConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, summary);
   return newConfigs.filter(({ configs }) => Object.keys(configs).length > 0);
 }
 
+/** The topics of the queues that get their offsets or configs from this restore. */
+function restoredQueueTopics(
+  { groupConfigs, offsets }: RestorePlan,
+  groups: ReadonlySet<string>,
+  added: readonly GroupConfigs[],
+): Set<string> {
+  return topicsWithJobs([...groupConfigs.filter(({ group }) => groups.has(group)), ...added], offsets);
+}
+
+/** Whether the original topic itself, or `-c`, sets a config. */
+function setsLimit({ source }: Target, key: string, { configs }: RestoreOptions): boolean {
+  return configs?.has(key) === true || (key in source.configs && source.inheritedLimits?.includes(key) !== true);
+}
+
+function sparingJobs({ targets, options, summary }: RestoreContext, topic: NewMirrorTopic): NewMirrorTopic {
+  const target = targets.find((each) => each.topic.name === topic.name)!;
+  const configs = withOwnLimitsOnly(topic.configs, (key) => setsLimit(target, key, options));
+  if (target.source.inheritedLimits?.some((key) => !configs.has(key))) {
+    summary.note("the topics of queues get this cluster's default retention, because their own would delete jobs");
+  }
+  return { ...topic, configs };
+}
+
 /**
  * Throws if retention would delete restored records at its next check, unless the operator has accepted that.
+ * @param queueTopics the topics in which the default retention deletes only finished jobs
  * @param resumed the configs of the topics that an interrupted run has created
  * @param isPromoting whether that run has copied everything. Its topics must become writable in any case.
  */
 function checkRetention(
   { cluster, targets, options, summary }: RestoreContext,
   { cut }: RestorePlan,
+  queueTopics: ReadonlySet<string>,
   resumed: ReadonlyMap<string, ReadonlyMap<string, string>>,
   isPromoting: boolean,
 ): void {
-  const expired = targets.filter(({ source, topic }) => {
+  const old = targets.filter(({ source, topic }) => {
     const scans = source.partitions.map((each) => cut.scans.get(each)!);
     return hasExpiredRecords(resumed.get(topic.name) ?? topic.configs, scans, cluster.ports.clock.now());
   });
+  const spared = old.filter((each) => queueTopics.has(each.topic.name) && !setsLimit(each, 'retention.ms', options));
+  if (spared.length > 0) {
+    const names = someOf(spared.map(({ topic }) => topic.name));
+    summary.warn(
+      `retention keeps the old jobs in ${names} only while they are unfinished. To keep all, set retention.ms=-1`,
+    );
+  }
+
+  const expired = old.filter((each) => !spared.includes(each));
   if (expired.length === 0) return;
 
   const names = someOf(expired.map(({ topic }) => topic.name));
@@ -289,7 +340,7 @@ async function restoreGroupOffsets(context: RestoreContext, plan: RestorePlan, g
  * position, and process its records again or skip them.
  */
 function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOffset[], targets: readonly Target[]) {
-  const kept = new Set(targets.flatMap(({ source, topic }) => (source.name === topic.name ? [topic.name] : [])));
+  const kept = keptNames(targets);
   const byGroup = Map.groupBy(offsets, ({ group }) => group);
   for (const { group, reason, isRefused } of skipped) {
     const topic = byGroup.get(group)?.find((each) => kept.has(each.topic))?.topic;
@@ -299,6 +350,11 @@ function checkGroups(skipped: readonly SkippedGroup[], offsets: readonly GroupOf
         `${isRefused ? "Raise this cluster's limit" : 'Stop its consumers'} and run the restore again, or add --skip-active-groups`,
     );
   }
+}
+
+/** The topics that are restored under their own name. */
+function keptNames(targets: readonly Target[]): Set<string> {
+  return new Set(targets.flatMap(({ source, topic }) => (source.name === topic.name ? [topic.name] : [])));
 }
 
 /**

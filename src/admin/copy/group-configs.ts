@@ -7,6 +7,7 @@
 
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { MAX_NAME_LENGTH } from '../../../protocol/request-limits.ts';
+import { hasQueueConfigs } from '../../../protocol/samsa/queues.ts';
 import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
@@ -168,6 +169,21 @@ export function incompleteQueues(
     if (missing.length === 0) return [];
     return [`queue ${queue} keeps retries or dead letters in ${missing.join(', ')}, which --topics does not select`];
   });
+}
+
+/** The topics in which queues keep jobs and dead letters. A queue without offsets reads the topic with its name. */
+export function topicsWithJobs(groupConfigs: readonly GroupConfigs[], offsets: readonly GroupOffset[]): Set<string> {
+  const offsetsOf = Map.groupBy(offsets, ({ group }) => group);
+  const topics = groupConfigs.filter(areOfQueue).flatMap(({ group, configs }) => {
+    const consumed = (offsetsOf.get(group) ?? []).map(({ topic }) => topic);
+    const readsOthers = consumed.some((topic) => topic !== retryTopicOf(group));
+    return [...(readsOthers ? consumed : [group]), ...topicsOfQueue(group, configs)];
+  });
+  return new Set(topics);
+}
+
+export function areOfQueue({ configs }: GroupConfigs): boolean {
+  return hasQueueConfigs(new Set(Object.keys(configs)));
 }
 
 /** The retry, dead-letter and resolution topics of a queue. */

@@ -15,7 +15,11 @@ export interface TopicDefinition {
   readonly partitions: number;
   /** The topic's config overrides, plus those `INHERITED_KEYS` for which the brokers have a non-default value. */
   readonly configs: Readonly<Record<string, string>>;
+  /** The `RETENTION_KEYS` in `configs` that the topic has from its brokers. Absent if there are none. */
+  readonly inheritedLimits?: readonly string[] | undefined;
 }
+
+const RETENTION_KEYS = ['retention.ms', 'retention.bytes'];
 
 /**
  * These configs determine which records a topic keeps or accepts, so the destination's defaults must not replace them.
@@ -27,8 +31,7 @@ const INHERITED_KEYS: ReadonlySet<string> = new Set([
   'max.message.bytes',
   'message.timestamp.type',
   'min.compaction.lag.ms',
-  'retention.bytes',
-  'retention.ms',
+  ...RETENTION_KEYS,
 ]);
 
 const TOPICS_PER_REQUEST = 200;
@@ -72,7 +75,7 @@ export function readTopics(
       .sort((a, b) => (a.name < b.name ? -1 : 1));
     for (const topic of topics) throwIfFailed(topic, `topic ${topic.name}`);
 
-    const configs = new Map<string, Record<string, string>>();
+    const configs = new Map<string, Pick<TopicDefinition, 'configs' | 'inheritedLimits'>>();
     for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST) {
       const resources = topics
         .slice(at, at + TOPICS_PER_REQUEST)
@@ -84,13 +87,21 @@ export function readTopics(
         const copied = result.configs.filter(
           (each) => isCopied(each) || (withDefaults && INHERITED_KEYS.has(each.name)),
         );
-        configs.set(result.resourceName, valuesOf(copied));
+        const inheritedLimits = copied
+          .filter(
+            ({ name, configSource }) => RETENTION_KEYS.includes(name) && configSource !== ConfigSource.TOPIC_CONFIG,
+          )
+          .map(({ name }) => name);
+        configs.set(result.resourceName, {
+          configs: valuesOf(copied),
+          ...(inheritedLimits.length > 0 && { inheritedLimits }),
+        });
       }
     }
 
     return topics.flatMap(({ name, topicId, partitions }) => {
       const found = configs.get(name);
-      return found === undefined ? [] : [{ name, topicId, partitions: partitions.length, configs: found }];
+      return found === undefined ? [] : [{ name, topicId, partitions: partitions.length, ...found }];
     });
   });
 }
@@ -106,6 +117,19 @@ export function withSourceDefaults(
 ): Map<string, string> {
   const defaults = [...INHERITED_KEYS].map((key) => [key, String(findTopicKey(key)!.default)] as const);
   return new Map([...defaults.filter(([key, value]) => (effective[key] ?? value) !== value), ...configs]);
+}
+
+/**
+ * The configs for a copy of a queue's topic. The copy must not store a limit that the original only inherits, because a
+ * topic's own limit deletes unfinished jobs (ADR 0335).
+ */
+export function withOwnLimitsOnly(
+  configs: ReadonlyMap<string, string>,
+  isOwn: (key: string) => boolean,
+): Map<string, string> {
+  return new Map(
+    [...configs].filter(([key, value]) => !RETENTION_KEYS.includes(key) || Number(value) < 0 || isOwn(key)),
+  );
 }
 
 function isCopied({ name, value, configSource }: DescribedConfig): boolean {

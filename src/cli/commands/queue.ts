@@ -20,7 +20,7 @@ const TOPIC_LENGTH = 249;
 export async function listQueues({ cluster, output, stderr }: Session): Promise<number> {
   const groups = await listGroupsForDisplay(cluster);
   const shareGroups = groups.filter(({ type }) => type === 'share').map(({ groupId }) => groupId);
-  const declared = await cluster.retrying(() => declaredQueues(cluster, new Set(groups.map(({ groupId }) => groupId))));
+  const declared = await cluster.retrying(() => declaredQueues(cluster, groups));
 
   const rows = [];
   let exitCode: number = ExitCode.OK;

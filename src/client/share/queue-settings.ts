@@ -274,18 +274,24 @@ export async function isDeclaredQueue(cluster: Cluster, name: string): Promise<b
 }
 
 /**
- * The queues that await their first worker. Empty if the user lacks DescribeConfigs on the cluster.
- * @param groupIds the groups that exist
+ * The queues that await their first worker.
+ * @param groups the groups that exist
+ * @param candidates the names to check if the user lacks DescribeConfigs on the cluster, which a search needs
  */
-export async function declaredQueues(cluster: Cluster, groupIds: ReadonlySet<string>): Promise<string[]> {
+export async function declaredQueues(
+  cluster: Cluster,
+  groups: readonly { readonly groupId: string }[],
+  candidates: Iterable<string> = [],
+): Promise<string[]> {
   const link = await cluster.any();
   if ((link.versionOf(LIST_CONFIG_RESOURCES[0]) ?? 0) < 1) return [];
   const response = await link.send(LIST_CONFIG_RESOURCES, { resourceTypes: [ConfigResourceType.GROUP] });
-  if (response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return [];
-  throwIfFailed(response, 'listing group configs');
+  const isDenied = response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+  if (!isDenied) throwIfFailed(response, 'listing group configs');
 
+  const groupIds = new Set(groups.map(({ groupId }) => groupId));
   const queues: string[] = [];
-  for (const { resourceName: name } of response.configResources) {
+  for (const name of isDenied ? candidates : response.configResources.map(({ resourceName }) => resourceName)) {
     if (!groupIds.has(name) && (await isDeclaredQueue(cluster, name))) queues.push(name);
   }
   return queues;
