@@ -5,7 +5,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
-import { findGroup } from '../groups/groups.ts';
+import { findGroup, type Group } from '../groups/groups.ts';
 import { describeConfigs } from '../resources/configs.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import { type Deliveries, unknown } from './deliveries.ts';
@@ -52,6 +52,15 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   return { ...state, deliveredOften: retrying.slice(0, MAX_LISTED) };
 }
 
+/** Like `findGroup`, but resolves with undefined for a queue that awaits its first worker, and so has no group yet. */
+export function findGroupUnlessDeclared(cluster: Cluster, groupId: string): Promise<Group | undefined> {
+  return findGroup(cluster, groupId).catch(async (failure: unknown) => {
+    const isMissing = failure instanceof KafkaError && failure.error === 'GROUP_ID_NOT_FOUND';
+    if (isMissing && (await isDeclaredQueue(cluster, groupId))) return undefined;
+    throw failure;
+  });
+}
+
 /**
  * Like `describeQueue`, but `deliveredOften` has only what the partition leaders report, in any order.
  * @param onlyTopic leaves out the queue's other topics, except for its retries
@@ -61,11 +70,7 @@ async function stateAtLeaders(
   groupId: string,
   onlyTopic?: string,
 ): Promise<QueueState & { readonly deliveries: ReadonlyMap<string, Deliveries> }> {
-  const group = await findGroup(cluster, groupId).catch(async (failure: unknown) => {
-    const isMissing = failure instanceof KafkaError && failure.error === 'GROUP_ID_NOT_FOUND';
-    if (isMissing && (await isDeclaredQueue(cluster, groupId))) return undefined;
-    throw failure;
-  });
+  const group = await findGroupUnlessDeclared(cluster, groupId);
   const { type = 'share', state = 'Empty', members = [] } = group ?? {};
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
 

@@ -1,4 +1,4 @@
-/** The default retention never deletes an unfinished job or a dead letter, and an explicit one says what it took. */
+/** The default retention never deletes an unfinished job or a dead letter, and a topic's own says what it took. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { queue } from '../../../src/client/queue/index.ts';
@@ -37,21 +37,26 @@ async function abandonedQueue(broker: EmbeddedBroker) {
   return jobs;
 }
 
-test('the default retention keeps waiting jobs, retries and dead letters, and deletes them once they are finished', async () => {
-  const broker = await start();
-  const jobs = await abandonedQueue(broker);
-  await outliveRetention(broker);
-  expect(await jobs.counts()).toEqual({ waiting: 2, active: 0, delayed: 0, dead: 1 });
+test.each([{}, { 'log.retention.hours': 168 }, { 'log.retention.bytes': 0 }])(
+  'the default retention %o keeps waiting jobs, retries and dead letters until they are finished',
+  async (configs) => {
+    const broker = await start({ configs });
+    const jobs = await abandonedQueue(broker);
+    await outliveRetention(broker);
+    expect(await jobs.counts()).toEqual({ waiting: 2, active: 0, delayed: 0, dead: 1 });
 
-  const done: string[] = [];
-  const worker = jobs.process((job) => void done.push(job.json()));
-  await expect.poll(() => done.toSorted()).toEqual(['retried', 'waiting']);
-  await worker.close();
-  await jobs.discardDeadLetters('all');
-  await outliveRetention(broker);
-  for (const topic of ['jobs', 'samsa.retry.jobs', 'dlq.jobs']) expect(await broker.records(topic), topic).toEqual([]);
-  expect(await jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 0 });
-});
+    const done: string[] = [];
+    const worker = jobs.process((job) => void done.push(job.json()));
+    await expect.poll(() => done.toSorted()).toEqual(['retried', 'waiting']);
+    await worker.close();
+    await jobs.discardDeadLetters('all');
+    await outliveRetention(broker);
+    for (const topic of ['jobs', 'samsa.retry.jobs', 'dlq.jobs']) {
+      expect(await broker.records(topic), topic).toEqual([]);
+    }
+    expect(await jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 0 });
+  },
+);
 
 test('the default retention keeps the jobs of a queue that has never had a worker', async () => {
   const broker = await start();
@@ -74,6 +79,12 @@ test('a queue that has never had a worker is listed and described, until it is d
   expect(await listed()).toEqual([{ queue: 'jobs', waiting: 1, active: 0, delayed: 0, dead: 0, retrying: 0 }]);
   expect((await described('jobs')).body).toMatchObject({ state: 'Empty', waiting: 1, inFlight: 0, workers: [] });
   expect((await described('plain')).status).toBe(404);
+  const groups = async (query: string) => (await callOn(broker.httpUrl, 'GET', `/groups${query}`)).body.groups;
+  for (const query of ['', '?topic=jobs']) {
+    expect(await groups(query)).toMatchObject([{ group: 'jobs', type: 'share', members: 0, queue: { waiting: 1 } }]);
+  }
+  expect(await groups('?topic=plain')).toEqual([]);
+  expect((await callOn(broker.httpUrl, 'GET', '/groups/jobs')).body).toMatchObject({ type: 'share', offsets: [] });
 
   expect(await cli(broker.port, ['group', 'delete', 'jobs'])).toMatchObject({ code: 0 });
   await expect.poll(listed).toEqual([]);
@@ -153,13 +164,8 @@ test.each([
   { where: 'topic jobs retention.ms=86400000', counts: { waiting: 1, dead: 1, deleted: 1 }, lost: 'unfinished job' },
   { where: 'topic jobs retention.bytes=0', counts: { waiting: 1, dead: 1, deleted: 1 }, lost: 'unfinished job' },
   { where: 'topic dlq.jobs retention.ms=86400000', counts: { waiting: 2, dead: 0, deleted: 1 }, lost: 'dead letter' },
-  {
-    where: 'broker default log.retention.ms=604800000',
-    counts: { waiting: 0, dead: 0, deleted: 3 },
-    lost: 'dead letter',
-  },
 ])(
-  'an explicit retention wins, and the counts and health say what it took: $where',
+  "a topic's own retention wins, and the counts and health say what it took: $where",
   async ({ where, counts, lost }) => {
     const broker = await start();
     const jobs = await abandonedQueue(broker);

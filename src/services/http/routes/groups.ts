@@ -5,10 +5,11 @@ import { planGroupDeletion, planOfReset } from '../../../admin/plans/group-plans
 import type { Cluster } from '../../../client/cluster.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/consume/offset-spec.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
-import { deleteGroup, findGroup, lagsOf } from '../../../client/groups/groups.ts';
+import { deleteGroup, lagsOf, listGroupsForDisplay } from '../../../client/groups/groups.ts';
 import { moveOffsets, type OffsetMove, planExactReset, planReset } from '../../../client/groups/reset-offsets.ts';
 import { timeLags } from '../../../client/groups/time-lag.ts';
-import { summarizeQueues } from '../../../client/share/queue-state.ts';
+import { declaredQueues } from '../../../client/share/queue-settings.ts';
+import { findGroupUnlessDeclared, summarizeQueues } from '../../../client/share/queue-state.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
 import { planIfAsked } from '../confirmation.ts';
 import type { HttpContext } from '../context.ts';
@@ -54,7 +55,13 @@ function listGroupsRoute(app: FastifyInstance, context: HttpContext): void {
     async (request): Promise<FromSchema<typeof groupList>> => {
       const { cluster } = context.clientOf(request);
       const { topic } = request.query;
-      const groups = await summarizeGroups(cluster, topic);
+      const existing = await summarizeGroups(cluster, topic);
+      const all = topic === undefined ? existing : await listGroupsForDisplay(cluster);
+      // A queue that awaits its first worker has no group yet, and reads the topic with its name.
+      const declared = (await cluster.retrying(() => declaredQueues(cluster, all)))
+        .filter((name) => topic === undefined || name === topic)
+        .map((groupId) => ({ groupId, type: 'share', state: 'Empty', members: 0, lag: null }));
+      const groups = [...existing, ...declared];
       const queueIds = groups
         .filter(({ type, members }) => type === 'share' && members !== null)
         .map(({ groupId }) => groupId);
@@ -85,8 +92,23 @@ function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
     }),
     async (request): Promise<FromSchema<typeof groupDetails>> => {
       const { cluster } = context.clientOf(request);
-      const found = await findGroup(cluster, nameOf(request));
-      const { groupId: group, type, state, epoch, assignor, coordinator, members } = found;
+      const group = nameOf(request);
+      const found = await findGroupUnlessDeclared(cluster, group);
+      if (found === undefined) {
+        const { nodeId: coordinator } = await cluster.retrying(() => cluster.findCoordinator(group));
+        return {
+          group,
+          type: 'share',
+          state: 'Empty',
+          epoch: null,
+          assignor: '',
+          coordinator,
+          members: [],
+          offsets: [],
+        };
+      }
+
+      const { type, state, epoch, assignor, coordinator, members } = found;
       const lags = await lagsOf(cluster, found);
       const times = request.query.timeLag === true ? await timeLags(cluster, lags, TIME_LAG_TIMEOUT_MS) : undefined;
 
