@@ -28,6 +28,7 @@ export const TITLES: Readonly<Record<ApplicationFinding['code'], string>> = {
   'needs-newer-kafka': 'A client needs a newer Kafka release',
   'idle-consumers': 'Some consumers are idle',
   'producer-per-record': 'A new producer for every record',
+  'short-lived-producers': 'Many short-lived producers',
   'commit-per-record': 'A commit for every record',
   'already-consumed': 'The group has already consumed all records',
 };

@@ -23,6 +23,7 @@ export const FINDING_CODES = [
   'missing-schema-id',
   'unknown-schema-id',
   'producer-per-record',
+  'short-lived-producers',
   'commit-per-record',
   'request-failed',
   'wrong-listener',

@@ -170,6 +170,8 @@ export type Incident = { readonly client: Sender; readonly atMs: number } & (
   | { readonly kind: 'fenced'; readonly transactionalId: string; readonly by: Sender | null }
   /** `closedMs`: when connections that produced a single record were closed. */
   | { readonly kind: 'short-lived'; readonly topic: string; readonly closedMs: readonly number[] }
+  /** `count`: the idempotent producers that the application has created without a pause of `RECENT_MS`. */
+  | { readonly kind: 'producers'; readonly count: number }
   /** `schemaId` is null for a value without one. */
   | ({ readonly kind: 'value'; readonly offset: number; readonly schemaId: number | null } & TopicPartition)
   | { readonly kind: 'expired'; readonly topic: string; readonly timestamp: number; readonly retentionMs: number }

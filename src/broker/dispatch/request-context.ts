@@ -60,6 +60,7 @@ export function introduce(connection: Connection, principal: Principal, sasl: Cl
       isLocal: isLocal(connection),
       connectionNumber: connections++,
       rejectedBatches: new RejectedBatches(),
+      admittedProducerId: -1,
     },
   };
   peers.set(connection, peer);

@@ -20,6 +20,8 @@ export interface ClientSession {
   /** Higher for a connection whose first request arrived later. */
   readonly connectionNumber: number;
   readonly rejectedBatches: RejectedBatches;
+  /** The last producer that has passed the `ProducerLimit` on this connection, or −1. */
+  admittedProducerId: number;
 }
 
 /** The client that sent a request, and the state of its connection. */

@@ -141,7 +141,7 @@ class LogLoader {
       directory: options.directory,
     };
     this.#logger = isNew ? logger : logger.child({ log: partitionName(topicPartition) });
-    this.#producers = new ProducerState(topicPartition);
+    this.#producers = new ProducerState(topicPartition, options.producerLimit);
     this.#manifest = options.manifest === undefined ? undefined : new Manifest(this.#storage);
     this.#mayHaveGaps = options.config.cleanupPolicy.has('compact');
   }
@@ -151,6 +151,7 @@ class LogLoader {
     try {
       return await this.#load();
     } catch (failure) {
+      this.#producers.limit.remove(this.#producers);
       await Promise.all(Array.from(this.#segments.values(), (segment) => segment.close()));
       throw failure;
     }

@@ -183,6 +183,7 @@ export class LogOpener {
       tailBudget: this.#tailBudget,
       indexCache: this.#indexCache,
       openFiles: this.#openFiles,
+      producerLimit: this.#options.producerLimit,
       writes: getOrInsert(this.#writes, home, () => new DiskWrites(clock)),
       journal: this.journalOf(home),
       diskSpace: diskSpaces?.get(home.path),

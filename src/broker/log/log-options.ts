@@ -8,6 +8,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { DiskWrites } from './appends/disk-writes.ts';
+import type { ProducerLimit } from './appends/producer-limit.ts';
 import type { DiskSpace } from './directories/disk-space.ts';
 import type { Journal } from './journal/journal.ts';
 import type { LogConfig } from './log-config.ts';
@@ -90,6 +91,7 @@ export interface LogOptions {
   readonly indexCache?: IndexCache;
   readonly openFiles?: OpenFiles;
   readonly writes?: DiskWrites;
+  readonly producerLimit?: ProducerLimit | undefined;
   /**
    * The journal that lets logs with `flush.messages=1` share a single flush. Without it, each append flushes its own
    * segment.

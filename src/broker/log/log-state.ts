@@ -532,6 +532,7 @@ export class LogState {
 
   async release(): Promise<void> {
     this.flusher.release();
+    this.producers.limit.remove(this.producers);
     for (const timer of this.#removals) timer.cancel();
     this.#removals.clear();
     this.tail.clear();

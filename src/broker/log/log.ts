@@ -454,6 +454,7 @@ export class Log {
     | 'size'
     | 'endOffset'
     | 'has'
+    | 'limit'
     | 'hasMarkers'
     | 'entries'
     | 'ongoing'

@@ -5,6 +5,7 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
 import { dataSafetyFindings, missingHeadFindings } from '../health/data-safety.ts';
 import { strayFindings } from '../health/stray-logs.ts';
+import { ProducerLimit } from '../log/appends/producer-limit.ts';
 import { LogManager, type LogManagerOptions } from '../log/directories/log-manager.ts';
 import type { RetentionGuard } from '../log/segments/retention.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -46,6 +47,7 @@ export async function openStorage(
   let onMissingHead = (_: TopicPartition): void => {};
   const logs = await openLogs(ports, metadata, failed, logDirs, {
     retentionGuard,
+    producerLimit: createProducerLimit(ports),
     onLogFailure: () => onLogFailure(),
     onMissingHead: (topicPartition) => onMissingHead(topicPartition),
   });
@@ -104,12 +106,23 @@ function createLogDirs(
   });
 }
 
+function createProducerLimit({ view, loggers, expiryClock, limits }: BrokerPorts): ProducerLimit {
+  const limit = new ProducerLimit({
+    clock: expiryClock,
+    logger: loggers.named('samsa.log'),
+    maxBytes: () => view.current().samsaProducerMaxStateBytes,
+    expirationMs: () => view.current().producerIdExpirationMs,
+  });
+  limits.watch('producers', () => limit.usage);
+  return limit;
+}
+
 function openLogs(
   { config, view, loggers, fs, clock, expiryClock, random, executor, timeBudget, buffers, diskSpaces }: BrokerPorts,
   metadata: MetadataNode,
   failed: ReadonlyMap<string, Error>,
   logDirs: LogDirs,
-  listeners: Pick<LogManagerOptions, 'onLogFailure' | 'onMissingHead' | 'retentionGuard'>,
+  listeners: Pick<LogManagerOptions, 'onLogFailure' | 'onMissingHead' | 'retentionGuard' | 'producerLimit'>,
 ): Promise<LogManager> {
   return LogManager.open({
     fs,

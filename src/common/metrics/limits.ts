@@ -69,6 +69,12 @@ export const LIMITS = {
     whenReached: 'new IDs get `POLICY_VIOLATION` until old ones expire',
     warnsAt: 0.8,
   },
+  producers: {
+    counts: 'idempotent producers, counted per partition',
+    setBy: '`samsa.producer.max.state.bytes` (dynamic; by default a quarter of the heap)',
+    whenReached: 'new producers get the retriable `NOT_ENOUGH_REPLICAS` until others have been idle for 15 minutes',
+    warnsAt: 0.8,
+  },
   'delayed-messages': {
     counts: 'pending delayed messages',
     setBy: '`samsa.scheduler.max.messages`',

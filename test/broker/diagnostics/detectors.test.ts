@@ -416,6 +416,11 @@ const MISTAKES: [string, Changes, string][] = [
   ['ten producers', shortLived(10), 'note producer-per-record'],
   ['a hundred producers', shortLived(100), 'warning producer-per-record'],
   [
+    'a thousand idempotent producers',
+    { incidents: [{ kind: 'producers', client: shop, count: 1000, atMs: NOW }] },
+    'warning short-lived-producers',
+  ],
+  [
     'fast single commits',
     { history: { singleCommits: { client: billing, perSecond: 200, atMs: NOW } } },
     'note commit-per-record',
@@ -513,6 +518,7 @@ test.each<[string, Changes]>([
   ['a batch that Java splits', { incidents: [tooLarge(shop, 5)] }],
   ['a known schema ID', value(1)],
   ['a topic without a subject', value(null, 'payments-value')],
+  ['a deployment of many producers', { incidents: [{ kind: 'producers', client: shop, count: 999, atMs: NOW }] }],
   ['producers of long ago', shortLived(100, 61)],
   ['slow single commits', { history: { singleCommits: { client: billing, perSecond: 5, atMs: NOW } } }],
   ['a tool that lists a topic and exits', bootstrap({ isConnected: false })],

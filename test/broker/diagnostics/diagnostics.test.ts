@@ -69,6 +69,24 @@ async function form(client: RawClient, groupId: string, topics: string[], partit
   return { memberId, generationIdOrMemberEpoch: generationId };
 }
 
+test('a client that keeps creating producers is named, unless it pauses', async () => {
+  const { client, clock, connect } = await start();
+  const create = async (count: number, clientId: string) => {
+    const connection = await connect();
+    const request = { transactionalId: null, producerId: -1, producerEpoch: -1 };
+    await Promise.all(
+      Array.from({ length: count }, () => connection.request(apis.initProducerId, 4, request, clientId)),
+    );
+  };
+  await create(600, 'deployment');
+  await clock.advance(60_000);
+  await create(600, 'deployment');
+  await create(1000, 'checkout');
+
+  const text = expect.stringMatching(/checkout.* 1000 so far/);
+  expect(await findingsFor(client)).toMatchObject([{ code: 'short-lived-producers', text }]);
+});
+
 test('a broker whose clock is behind reports both times, and names the clock', async () => {
   const { client, clock } = await start();
   const nowMs = clock.now();

@@ -104,6 +104,6 @@ describe('a log written by Kafka', () => {
 /** The producers in a directory's snapshot, sorted by ID because Kafka writes them in hash map order. */
 function snapshot(directory: string) {
   const file = readdirSync(directory).find((each) => each.endsWith('.snapshot'))!;
-  const entries = decodeProducerSnapshot(readFileSync(join(directory, file)))!;
+  const entries = [...decodeProducerSnapshot(readFileSync(join(directory, file)))!];
   return { file, entries: entries.sort((a, b) => a.producerId - b.producerId) };
 }

@@ -97,7 +97,8 @@ describe('a transaction marker', () => {
     const { records } = await leader.log.read(0, { maxBytes: 10_000, minOneMessage: true, isolation: 'logEnd' });
     const { log } = await openLog();
     await log.appendAsFollower(Buffer.concat(records));
-    expect([...log.producers.entries()]).toEqual([...leader.log.producers.entries()]);
+    const expected = Array.from(leader.log.producers.entries(), (entry) => ({ ...entry, isReplayed: true }));
+    expect([...log.producers.entries()]).toEqual(expected);
   });
 });
 

@@ -130,7 +130,7 @@ export class Collectors {
     this.lookups.completed(summary, link, nowMs);
     this.members.completed(observed, summary, link, nowMs);
     if (observed.is(LIST_OFFSETS)) this.reads.listedOffsets(observed, link);
-    else if (observed.is(INIT_PRODUCER_ID)) this.writes.initialized(observed, link);
+    else if (observed.is(INIT_PRODUCER_ID)) this.writes.initialized(observed, link, nowMs);
 
     const isMismatch = observed.is(SASL_HANDSHAKE) && observed.context.session.sasl === null;
     if (isMismatch) this.mismatched(link.client.sender, link.connection.listenerName, 'has no SASL');

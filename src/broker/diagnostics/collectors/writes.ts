@@ -194,8 +194,9 @@ export class WriteCollector {
     });
   }
 
-  initialized({ request, response }: ExchangeOf<typeof INIT_PRODUCER_ID>, link: Link): void {
+  initialized({ request, response }: ExchangeOf<typeof INIT_PRODUCER_ID>, link: Link, nowMs: number): void {
     const { transactionalId } = request;
+    if (transactionalId === null && response?.errorCode === ErrorCode.NONE) this.#created(link.client.sender, nowMs);
     if (transactionalId === null || transactionalId.length > MAX_NAME_CHARS) return;
     // CONCURRENT_TRANSACTIONS means that the open transaction is being aborted, which already fences its producer.
     if (response?.errorCode && response.errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS) return;
@@ -206,6 +207,12 @@ export class WriteCollector {
 
     const tookOver = earlier?.isConnected === true;
     this.#owners.set(transactionalId, { producer, tookOver });
+  }
+
+  #created(client: Sender, atMs: number): void {
+    const earlier = this.#incidents.find('producers', applicationOf(client));
+    const count = earlier?.kind === 'producers' && atMs - earlier.atMs < RECENT_MS ? earlier.count + 1 : 1;
+    this.#incidents.add(applicationOf(client), { kind: 'producers', client, count, atMs });
   }
 
   /** Call this for each request that fails. Returns whether the producer was fenced. */

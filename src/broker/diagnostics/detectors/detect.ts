@@ -20,6 +20,7 @@ import { rebalanceLoop } from './rebalance-loop.ts';
 import { recordRejected } from './record-rejected.ts';
 import { requestFailed } from './request-failed.ts';
 import { schemaIds } from './schema-ids.ts';
+import { shortLivedProducers } from './short-lived-producers.ts';
 import { slowHandler } from './slow-handler.ts';
 import { stalledConsumer } from './stalled-consumer.ts';
 import { startsAtLatest } from './starts-at-latest.ts';
@@ -54,6 +55,7 @@ const DETECTORS: readonly Detector[] = [
   recordRejected,
   schemaIds,
   producerPerRecord,
+  shortLivedProducers,
   commitPerRecord,
 ];
 

@@ -28,6 +28,7 @@ interface Request {
     readonly softwareName: string;
     readonly isLocal: boolean;
     readonly rejectedBatches: RejectedBatches;
+    admittedProducerId: number;
   };
 }
 
@@ -98,13 +99,26 @@ export class Admission {
 
   /**
    * Called by the log, possibly more than once, when all earlier batches have been staged or rejected.
-   * @throws NOT_ENOUGH_REPLICAS or OUT_OF_ORDER_SEQUENCE_NUMBER if the batch may be overtaking a rejected one
+   * @throws NOT_ENOUGH_REPLICAS or OUT_OF_ORDER_SEQUENCE_NUMBER if the batch may be overtaking a rejected one, or if
+   * the broker cannot remember another producer
    */
   checkOrder(): void {
     const attempt = this.#attempt;
     if (attempt === undefined) return;
     this.#request.session.rejectedBatches.checkOrder(this.#target, attempt);
     if (attempt.baseSequence !== 0) this.#checkFirstSequence(attempt, this.#target.partition!);
+    this.#checkCapacity(attempt, this.#target.partition!);
+  }
+
+  /** Brokers and conditional appends never wait, so that short-lived producers cannot block other features. */
+  #checkCapacity({ producerId, producerEpoch, baseSequence }: Attempt, { log }: TargetPartition): void {
+    const { session } = this.#request;
+    if (this.#sender.isBroker || !isAllocatedProducerId(producerId)) return;
+    if (!log.producers.has(producerId)) {
+      const isExisting = baseSequence > 0 || producerEpoch > 0 || session.admittedProducerId === producerId;
+      log.producers.limit.checkCapacity(isExisting);
+    }
+    session.admittedProducerId = producerId;
   }
 
   /** A log accepts any sequence number from an unknown producer, whose first batch may have been rejected elsewhere. */

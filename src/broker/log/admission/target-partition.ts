@@ -15,7 +15,7 @@ export interface TargetPartition {
   readonly leader: { readonly unknownProducers: UnknownProducers };
   readonly log: {
     readonly config: LogConfig;
-    readonly producers: Pick<ProducerState, 'endOffset' | 'has' | 'beginVerification'>;
+    readonly producers: Pick<ProducerState, 'endOffset' | 'has' | 'limit' | 'beginVerification'>;
     compareWithStored(sent: BatchView, baseOffset: number, requester: Requester): Promise<Comparison>;
   };
   checkLeader(currentLeaderEpoch: number): void;

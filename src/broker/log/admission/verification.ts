@@ -5,6 +5,8 @@ import { type IntegerKey, integerKey } from '../../../common/collections/safe-ke
 
 /** Per producer ID. A refused verification is kept for its `lowestSequence`, but a client can claim every epoch. */
 const REFUSED_KEPT = 8;
+/** With more producers than this, a partition keeps no further refused verifications. */
+const REFUSED_PRODUCERS_KEPT = 1000;
 
 /** The fields of a transactional batch that verification needs. */
 export interface TransactionalBatch {
@@ -107,7 +109,8 @@ export class Verifications {
       return running;
     }
     const begun: Verification = new Verification(batch, addsPartition, nowMs, () => {
-      if (byEpoch.size > REFUSED_KEPT && byEpoch.get(producerEpoch) === begun) byEpoch.delete(producerEpoch);
+      const isFull = byEpoch.size > REFUSED_KEPT || this.#byProducer.size > REFUSED_PRODUCERS_KEPT;
+      if (isFull && byEpoch.get(producerEpoch) === begun) this.#keep(integerKey(producerId), (each) => each !== begun);
     });
     byEpoch.set(producerEpoch, begun);
     return begun;

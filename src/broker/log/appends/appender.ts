@@ -360,7 +360,7 @@ export class Appender {
       batch.setPartitionLeaderEpoch(leaderEpoch);
       if (isStamped) batch.setMaxTimestamp('LogAppendTime', nowMs);
       ({ nextOffset } = batch);
-      this.#stageBatch(batch, nowMs, leader.transactionVersion);
+      this.#stageBatch(batch, nowMs, leader);
     }
     this.#log.stageUntil(nextOffset);
 
@@ -438,10 +438,10 @@ export class Appender {
     return { pending, info, bytes: last.buffer };
   }
 
-  #stageBatch(batch: BatchView, nowMs: number, transactionVersion?: number): void {
+  #stageBatch(batch: BatchView, nowMs: number, leader?: LeaderAppend): void {
     const { sizeInBytes, lastOffset, maxTimestamp } = batch;
     this.#log.active.stage(sizeInBytes, lastOffset, maxTimestamp, this.#log.config.indexIntervalBytes);
-    const aborted = this.#log.producers.apply(batch, transactionVersion, nowMs);
+    const aborted = this.#log.producers.apply(batch, leader?.transactionVersion, nowMs, leader === undefined);
     if (aborted !== undefined) this.#log.active.stageAborted(aborted);
   }
 

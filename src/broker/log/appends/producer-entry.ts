@@ -29,3 +29,9 @@ export interface ProducerEntry {
 }
 
 export const NO_EPOCH = -1;
+
+/**
+ * How long a producer is kept after an append or a load, however old its timestamps are, because they may be event
+ * times. By default, librdkafka retries for five minutes, and the Java client for two.
+ */
+export const RETRY_WINDOW_MS = 15 * 60_000;

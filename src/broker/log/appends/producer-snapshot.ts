@@ -62,21 +62,19 @@ export function hasValidChecksum(bytes: Buffer): boolean {
 }
 
 /**
- * Returns the entries for which `isWanted` holds, or `undefined` if the snapshot is not valid. The others are never in
- * memory together.
+ * Returns the entries for which `isWanted` holds, or `undefined` if the snapshot is not valid. They are decoded one at a
+ * time, because together they may not fit in memory.
  */
 export function decodeProducerSnapshot(
   bytes: Buffer,
   isWanted: (entry: ProducerEntry) => boolean = () => true,
-): ProducerEntry[] | undefined {
-  if (!isValidProducerSnapshot(bytes)) return undefined;
-  const entries: ProducerEntry[] = [];
+): Iterable<ProducerEntry> | undefined {
+  return isValidProducerSnapshot(bytes) ? entriesOf(bytes).filter(isWanted) : undefined;
+}
+
+function* entriesOf(bytes: Buffer): Generator<ProducerEntry> {
   const end = producerSnapshotBytes(readInt32(bytes, ENTRIES_AT));
-  for (let at = HEADER_BYTES; at < end; at += ENTRY_BYTES) {
-    const entry = entryAt(bytes, at);
-    if (isWanted(entry)) entries.push(entry);
-  }
-  return entries;
+  for (let at = HEADER_BYTES; at < end; at += ENTRY_BYTES) yield entryAt(bytes, at);
 }
 
 function entryAt(bytes: Buffer, at: number): ProducerEntry {

@@ -12,7 +12,8 @@ import {
 } from '../admission/producer-checks.ts';
 import type { TransactionalBatch, Verification } from '../admission/verification.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
-import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
+import { NO_EPOCH, type ProducedBatch, type ProducerEntry, RETRY_WINDOW_MS } from './producer-entry.ts';
+import { ProducerLimit } from './producer-limit.ts';
 
 /**
  * The number of batches remembered per producer for duplicate detection. An idempotent producer can have 5 batches in
@@ -20,12 +21,6 @@ import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-ent
  * Apache Kafka remembers only 5, so it fails to detect such duplicates.
  */
 const BATCHES_KEPT = 10;
-
-/**
- * How long a producer is kept after an append or a load, however old its timestamps are, because they may be event
- * times. By default, librdkafka retries for five minutes, and the Java client for two.
- */
-const MIN_KEPT_MS = 15 * 60_000;
 
 const NO_OFFSET = -1;
 const NO_BATCHES: readonly ProducedBatch[] = [];
@@ -43,6 +38,8 @@ interface MutableEntry {
   leaderEpoch: number;
   /** When its last batch was appended. For a loaded producer, the first expiry check sets this. */
   seenMs: number | undefined;
+  /** Whether its last batch was loaded or replicated, and may thus be much older than `seenMs`. */
+  isReplayed: boolean;
 }
 
 interface Completed {
@@ -57,6 +54,7 @@ interface Completed {
 export class ProducerState {
   /** How many bytes before `restoredOffset` have been searched for forgotten batches. */
   recalledBytes = 0;
+  readonly limit: ProducerLimit;
   readonly #topicPartition: TopicPartition;
   readonly #checks: ProducerChecks;
   readonly #producers = new Map<IntegerKey, MutableEntry>();
@@ -71,7 +69,8 @@ export class ProducerState {
   #endOffset = 0;
   #restoredOffset = 0;
 
-  constructor(topicPartition: TopicPartition) {
+  constructor(topicPartition: TopicPartition, limit = new ProducerLimit()) {
+    this.limit = limit;
     this.#topicPartition = topicPartition;
     this.#checks = new ProducerChecks(topicPartition);
   }
@@ -122,13 +121,7 @@ export class ProducerState {
     this.recalledBytes = 0;
     for (const entry of entries) {
       if (isRetiredProducerId(entry.producerId) && entry.currentTransactionFirstOffset < 0) continue;
-      this.#producers.set(integerKey(entry.producerId), {
-        ...entry,
-        batches: [...entry.batches],
-        recalledBatches: NO_BATCHES,
-        leaderEpoch: NO_EPOCH,
-        seenMs: undefined,
-      });
+      Object.assign(this.#entry(entry.producerId), entry, { batches: [...entry.batches], recalledBatches: NO_BATCHES });
       const { currentTransactionFirstOffset } = entry;
       if (currentTransactionFirstOffset >= 0) this.#ongoing.set(currentTransactionFirstOffset, entry.producerId);
     }
@@ -205,9 +198,15 @@ export class ProducerState {
    * final.
    * @param transactionVersion as in `TransactionRules`
    * @param appendedMs the current time, unless the batch is read back from the log
+   * @param isReplayed false if the batch has just arrived from its writer
    * @returns the transaction that the batch aborted, if any, so that it can be added to the transaction index
    */
-  apply(batch: BatchView, transactionVersion = 0, appendedMs?: number): AbortedTransaction | undefined {
+  apply(
+    batch: BatchView,
+    transactionVersion = 0,
+    appendedMs?: number,
+    isReplayed = true,
+  ): AbortedTransaction | undefined {
     this.#endOffset = batch.nextOffset;
     const { producerId } = batch;
     if (producerId < 0) return undefined;
@@ -228,6 +227,7 @@ export class ProducerState {
     entry.batches.push({ lastSequence, lastOffset, offsetDelta: lastOffset - baseOffset, timestamp: maxTimestamp });
     entry.lastTimestamp = maxTimestamp;
     entry.seenMs = appendedMs;
+    entry.isReplayed = isReplayed;
     if (batch.isTransactional && entry.currentTransactionFirstOffset < 0) {
       entry.currentTransactionFirstOffset = baseOffset;
       this.#ongoing.set(baseOffset, producerId);
@@ -277,13 +277,32 @@ export class ProducerState {
 
   /** Removes producers that were inactive for `expirationMs`, unless they are in a transaction or may still retry. */
   removeExpired(nowMs: number, expirationMs: number): void {
-    const minKeptMs = Math.min(expirationMs, MIN_KEPT_MS);
+    this.forgetIdle(nowMs, Math.min(expirationMs, RETRY_WINDOW_MS), nowMs - expirationMs);
+    this.#checks.verifications.removeExpired(nowMs, expirationMs);
+  }
+
+  /** Forgets the producers that have no open transaction, and have not been seen for `idleMs`. */
+  forgetIdle(nowMs: number, idleMs: number, maxTimestamp = Number.POSITIVE_INFINITY): void {
     for (const entry of this.#producers.values()) {
       entry.seenMs ??= nowMs;
-      if (entry.currentTransactionFirstOffset >= 0 || nowMs - entry.seenMs < minKeptMs) continue;
-      if (nowMs - entry.lastTimestamp >= expirationMs) this.#producers.delete(integerKey(entry.producerId));
+      if (entry.currentTransactionFirstOffset >= 0 || nowMs - entry.seenMs < idleMs) continue;
+      if (entry.lastTimestamp <= maxTimestamp) this.#producers.delete(integerKey(entry.producerId));
     }
-    this.#checks.verifications.removeExpired(nowMs, expirationMs);
+  }
+
+  /**
+   * Of the producers without an open transaction, keeps only the `keptCount` that come last in the log.
+   * @param maxTimestamp if set, this concerns only the replayed producers that have no later timestamp
+   */
+  forgetEarliest(keptCount: number, maxTimestamp?: number): void {
+    if (this.size <= keptCount) return;
+    const isOld = (entry: MutableEntry): boolean =>
+      maxTimestamp === undefined || (entry.isReplayed && entry.lastTimestamp <= maxTimestamp);
+    const candidates = [...this.#producers.values()].filter(
+      (entry) => entry.currentTransactionFirstOffset < 0 && isOld(entry),
+    );
+    candidates.sort((a, b) => lastOffsetOf(b) - lastOffsetOf(a));
+    for (const { producerId } of candidates.slice(keptCount)) this.#producers.delete(integerKey(producerId));
   }
 
   #applyMarker(batch: BatchView): AbortedTransaction | undefined {
@@ -308,6 +327,7 @@ export class ProducerState {
   #entry(producerId: number): MutableEntry {
     let entry = this.#producers.get(integerKey(producerId));
     if (entry === undefined) {
+      this.limit.add(this);
       entry = {
         producerId,
         producerEpoch: NO_EPOCH,
@@ -319,11 +339,16 @@ export class ProducerState {
         recalledBatches: undefined,
         leaderEpoch: NO_EPOCH,
         seenMs: undefined,
+        isReplayed: true,
       };
       this.#producers.set(integerKey(producerId), entry);
     }
     return entry;
   }
+}
+
+function lastOffsetOf({ batches }: ProducerEntry): number {
+  return batches.at(-1)?.lastOffset ?? NO_OFFSET;
 }
 
 function setEpoch(entry: MutableEntry, producerEpoch: number): void {

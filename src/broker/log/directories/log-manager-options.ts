@@ -7,6 +7,7 @@ import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import type { Executor } from '../../../common/platform/workers/executor.ts';
+import type { ProducerLimit } from '../appends/producer-limit.ts';
 import type { CleanerConfig } from '../compaction/log-cleaner.ts';
 import type { ExpiryClock } from '../expiry-clock.ts';
 import type { LogConfig } from '../log-config.ts';
@@ -53,6 +54,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly isInSync?: (log: { readonly topicId: string; readonly topicPartition: TopicPartition }) => boolean;
   /** The current `producer.id.expiration.ms`. */
   readonly producerIdExpirationMs?: () => number;
+  /** Default: each log has its own. */
+  readonly producerLimit?: ProducerLimit;
   /**
    * How many logs are recovered concurrently after a crash: `num.recovery.threads.per.data.dir` times the number of
    * directories.

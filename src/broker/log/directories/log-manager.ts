@@ -502,6 +502,7 @@ export class LogManager {
       tasks: this.#tasks,
       parallelism: this.#options.recoveryParallelism ?? DEFAULT_PARALLELISM,
     }).run();
+    this.#options.producerLimit?.enforce();
     const ms = Math.round(this.#clock.monotonic() - startMs);
     const wasClean = this.#directories.all.every(({ wasCleanlyClosed, isOffline }) => wasCleanlyClosed || isOffline);
     if (this.#logs.size > 0) this.#logger.info({ logs: this.#logs.size, ms, wasClean }, 'loaded the logs');
@@ -533,7 +534,10 @@ export class LogManager {
       this.#forEachOpen((log) => log.dropDeletedSegments()),
     );
     tasks.every(REMOVAL_RETRY_INTERVAL_MS, 'removing a deleted log', () => this.#remover.retry());
-    tasks.every(TRIM_INTERVAL_MS, 'buffer pool trim', async () => this.#options.buffers?.trim());
+    tasks.every(TRIM_INTERVAL_MS, 'freeing memory', async () => {
+      this.#options.buffers?.trim();
+      this.#options.producerLimit?.enforce();
+    });
   }
 
   async #checkSavedFiles(): Promise<void> {

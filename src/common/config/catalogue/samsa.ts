@@ -274,6 +274,15 @@ export const samsaKeys = {
     description:
       'The memory for each of three kinds of state: groups (2 KiB each), committed offsets and transactional IDs (512 bytes each). If unset, a quarter of the heap.',
   },
+  'samsa.producer.max.state.bytes': {
+    type: 'LONG',
+    default: null,
+    importance: 'LOW',
+    valid: '[1,...]',
+    update: 'cluster-wide',
+    description:
+      'The memory for detecting the retries of idempotent producers, at 1 KiB for each producer in each partition. If unset, a quarter of the heap.',
+  },
   'samsa.diagnostics': {
     type: 'STRING',
     default: 'basic',
