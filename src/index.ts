@@ -24,8 +24,8 @@ export type { EmbeddedCluster, IsolateOptions } from './embedded/cluster/embedde
 export type { StartClusterOptions } from './embedded/cluster/launch-cluster.ts';
 export type { CommittedOffset } from './embedded/committed-offsets.ts';
 export type { DecodedMessage } from './embedded/decoded-message.ts';
-export type { EmbeddedBroker, TestClock } from './embedded/embedded-broker.ts';
-export type { ConsumeOptions, EmbeddedQueueOptions, WaitOptions } from './embedded/embedded-client.ts';
+export type { EmbeddedBroker } from './embedded/embedded-broker.ts';
+export type { ConsumeOptions, EmbeddedQueueOptions, TestClock } from './embedded/embedded-target.ts';
 export type { InjectedFault } from './embedded/faults/active-fault.ts';
 export type { Fault, FaultEffect, FaultTarget } from './embedded/faults/fault.ts';
 export { BrokerFailedError } from './embedded/launch.ts';
@@ -42,4 +42,5 @@ export { type StartBrokerOptions, startBroker } from './embedded/start-broker.ts
 export { startCluster } from './embedded/start-cluster.ts';
 export type { MessageStream, StartOffset, StreamOptions } from './embedded/stream.ts';
 export type { Transaction } from './embedded/transaction.ts';
+export type { WaitOptions } from './embedded/wait-for.ts';
 export type { InitState } from './services/init/init-state.ts';

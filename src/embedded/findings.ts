@@ -12,6 +12,7 @@ import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
 import { parseRecordJson } from '../common/json/untrusted-json.ts';
 import { commandLines } from '../common/text/advice.ts';
 import { didYouMean } from '../common/text/closest-name.ts';
+import { listOf } from './read-options.ts';
 
 /** A failed wait lists this many. */
 const MAX_LISTED = 5;
@@ -45,13 +46,12 @@ export function listFindings(findings: readonly Listed[], limit = MAX_LISTED): s
 }
 
 /** Throws a `TypeError` for an unknown code, which would otherwise ignore nothing without being noticed. */
-export function checkCodes(codes: readonly FindingCode[]): void {
-  if (!Array.isArray(codes)) throw new TypeError('ignore must be a list of finding codes');
-  for (const code of codes) {
-    if (!FINDING_CODES.includes(code)) {
-      throw new TypeError(`there is no finding ${code}.${didYouMean(String(code), FINDING_CODES)}`);
-    }
-  }
+export function codesOf(name: string, given: unknown): FindingCode[] {
+  return listOf(name, given, (_, code) => {
+    const known = FINDING_CODES.find((each) => each === code);
+    if (known !== undefined) return known;
+    throw new TypeError(`there is no finding ${code}.${didYouMean(String(code), FINDING_CODES)}`);
+  });
 }
 
 export function rangeAround({ partition, offset, wasKilled }: Stop) {

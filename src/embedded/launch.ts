@@ -1,59 +1,28 @@
 import { loadBrokerConfig } from '../broker/config/load-broker-config.ts';
-import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
-import type { Interceptor } from '../broker/dispatch/dispatcher.ts';
 import { CloseConnection } from '../broker/handlers/handler.ts';
 import { Broker } from '../broker/node/broker.ts';
 import type { NodeOptions } from '../broker/node/open-node.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
-import type { NewTopic } from '../client/resources/topics.ts';
 import { hostAndPort, urlOf } from '../common/net/address.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { openTelemetry } from '../common/platform/open-telemetry.ts';
-import type { ApplyOptions, Init } from '../services/init/init.ts';
 import type { ServedHttp } from './deferred-http.ts';
 import type { Faults } from './faults/faults.ts';
 import { registryInterceptor } from './faults/registry-faults.ts';
+import { inOrder } from './interceptors.ts';
 import { OWN_CLIENT_ID } from './link.ts';
-import type { KafkaRelease } from './releases/kafka-release.ts';
 import { serveHttpLazily } from './serve-http.ts';
-import { createMissingTopics } from './start-topics.ts';
+import type { SharedParts } from './shared-parts.ts';
+import type { Settings } from './start-options.ts';
 
-export type Settings = Readonly<Record<string, string | number | bigint | boolean>>;
-
-/** Brokers whose data ends with the test do not flush it. */
-export const THROWAWAY_DATA = { 'samsa.durable': 'false' } as const;
-
-/** Options that only `samsa start --test` and tests set. */
-export interface InternalOptions {
-  /**
-   * If true, the `http.listeners` port is bound at startup, but the HTTP server is not loaded until a client connects.
-   */
-  readonly defersHttp?: boolean;
-  /** The environment from which `KAFKA_CREATE_TOPICS` is read. */
-  readonly env?: NodeJS.ProcessEnv;
-  /** Measures how long a reset waits for connected consumers, and when their heartbeats are overdue. Default: real time. */
-  readonly consumerClock?: Clock;
-}
-
-export interface LaunchOptions
-  extends Pick<InternalOptions, 'defersHttp'>,
-    Pick<
-      NodeOptions,
-      'fs' | 'executor' | 'sandbox' | 'livenessClock' | 'memberGrace' | 'random' | 'network' | 'logger'
-    > {
+interface LaunchOptions
+  extends Pick<NodeOptions, 'fs' | 'executor' | 'sandbox' | 'livenessClock' | 'random' | 'network' | 'logger'> {
   readonly settings: Settings;
   /** The cluster ID with which an empty data directory is formatted. Default: a random ID. */
   readonly clusterId?: string;
   readonly clock: Clock;
-  readonly intercept: Interceptor;
-  /** The faults that can affect the schema registry. */
+  /** The faults that can affect this broker. */
   readonly faults: readonly Faults[];
-  readonly release: KafkaRelease | undefined;
-  readonly testDiagnostics: TestDiagnostics;
-  /** Topics to create before the broker is returned. */
-  readonly topics: readonly NewTopic[];
-  /** State to apply before the broker is returned. */
-  readonly init?: Init | undefined;
   /** Recovery advice to append to the error message after a failure. */
   readonly advice: string;
 }
@@ -64,7 +33,10 @@ export interface LaunchedBroker {
   /** The broker's built-in client. */
   readonly client: LocalClient;
   readonly http: ServedHttp | null;
-  readonly initOptions: ApplyOptions;
+  /** `host:port` of the first entry in `advertised.listeners`. */
+  readonly address: string;
+  /** Applies the `init` option through this broker. `apply` applies all of it, and `createTopics` only its topics. */
+  runInit(part: 'apply' | 'createTopics'): Promise<void>;
   /** Throws if HTTP is not enabled. */
   httpUrl(): string;
   /** Returns the URL of the schema registry. Throws if the schema registry is not enabled. */
@@ -86,22 +58,13 @@ export class BrokerFailedError extends Error {
   readonly code = 'BROKER_FAILED';
 }
 
-export async function launch({
-  settings,
-  clusterId,
-  topics,
-  init,
-  intercept,
-  faults,
-  advice,
-  defersHttp = false,
-  ...ports
-}: LaunchOptions): Promise<LaunchedBroker> {
+export async function launch(
+  parts: SharedParts,
+  { settings, clusterId, faults, advice, ...ports }: LaunchOptions,
+): Promise<LaunchedBroker> {
+  const { release, heartbeats } = parts;
   const { config, warnings } = loadBrokerConfig({
-    defaults: [
-      'samsa.diagnostics=full',
-      ...Array.from(ports.release?.configs.settings ?? [], (each) => each.join('=')),
-    ],
+    defaults: ['samsa.diagnostics=full', ...Array.from(release?.configs.settings ?? [], (each) => each.join('='))],
     set: Object.entries(settings).map(([key, value]) => `${key}=${value}`),
     ...(clusterId === undefined ? {} : { env: { CLUSTER_ID: clusterId } }),
   });
@@ -113,8 +76,12 @@ export async function launch({
     resolveFailed = resolve;
   });
 
+  const intercept = inOrder([parts.consumers, ...faults, heartbeats.behind(faults), parts.earlierTopics]);
   const broker = await Broker.start({
     config,
+    release,
+    memberGrace: heartbeats.grace,
+    testDiagnostics: { ...parts.diagnostics, clock: ports.livenessClock ?? parts.wallClock },
     tracing: await openTelemetry(),
     onFatal(cause) {
       failure ??= new BrokerFailedError(`the broker has failed: ${cause.message}; ${advice}`, { cause });
@@ -126,7 +93,7 @@ export async function launch({
       if (failure !== undefined && intercepted.context.clientId === OWN_CLIENT_ID) {
         throw new CloseConnection(failure.message);
       }
-      ports.release?.intercept(intercepted);
+      release?.intercept(intercepted);
       return intercept(intercepted);
     },
     ...ports,
@@ -135,16 +102,17 @@ export async function launch({
   try {
     const client = broker.localClient({ clientId: OWN_CLIENT_ID, maxRecordBytes: Number.POSITIVE_INFINITY });
     const initOptions = { clientId: OWN_CLIENT_ID, listenerName: config.interBrokerListenerName };
-    await init?.apply(broker, initOptions);
-    await createMissingTopics(client, topics);
+    const { host, port } = broker.advertisedListeners[0]!;
+    broker.onChange(parts.changed);
 
     const interceptRegistry = registryInterceptor(faults);
-    const http = await serveHttpLazily({ config, broker, clock: ports.clock, interceptRegistry }, defersHttp);
+    const http = await serveHttpLazily({ config, broker, clock: ports.clock, interceptRegistry }, parts.defersHttp);
     return {
       broker,
       client,
       http,
-      initOptions,
+      address: hostAndPort(host, port),
+      runInit: async (part) => void (await parts.init?.[part](broker, initOptions)),
       httpUrl() {
         const [first] = http?.listeners ?? [];
         if (first !== undefined) return urlOf(first);
@@ -178,9 +146,4 @@ export function addressesOf({ broker, http }: LaunchedBroker): Settings {
     all.length === 0 ? [] : [[key, all.map(urlOf).join()]],
   );
   return { listeners: listeners.join(','), ...Object.fromEntries(urls) };
-}
-
-/** The settings for the `schemaRegistry` option. */
-export function schemaRegistrySettings(isWanted = false): Settings {
-  return isWanted ? { 'schema.registry.listeners': 'http://127.0.0.1:0' } : {};
 }

@@ -8,13 +8,11 @@ import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster } from '../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../client/messages.ts';
 import { stringifyExactly } from '../common/json/exact-integers.ts';
-import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import { RegistryError } from '../services/schema-registry/errors.ts';
 import { SchemaRegistry, SchemaValues } from '../services/schema-registry/load.ts';
 import type { DecodedMessage, MessagePart, SchemaChoice } from '../services/schema-registry/wire.ts';
 import type { SchemaOptions } from './schema-options.ts';
 
-const SCHEMA_OPTIONS = ['id', 'subject', 'version', 'message', 'plain', 'schema', 'schemaType'];
 const OWNER = 'produce';
 
 /**
@@ -32,8 +30,6 @@ export async function encodeMessages(
   const choose = async (part: MessagePart): Promise<SchemaChoice | undefined> => {
     const given = options[`${part}Schema`];
     if (given === undefined) return undefined;
-    if (typeof given !== 'object' || given === null) throw new TypeError(`${part}Schema must be an object`);
-    rejectUnknown(`${part}Schema`, given, SCHEMA_OPTIONS);
 
     const { schema, schemaType = 'AVRO', subject = `${topic}-${part}`, ...choice } = given;
     if (schema === undefined) return { ...choice, subject };

@@ -1,11 +1,8 @@
-import { rejectUnknownKeys } from '../broker/config/warnings.ts';
-import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import type { EmbeddedBroker } from './embedded-broker.ts';
 import { launchBroker, type StartBrokerOptions } from './launch-broker.ts';
+import { checkStartOptions } from './start-options.ts';
 
 export type { StartBrokerOptions };
-
-const OPTIONS = ['storage', 'port', 'configs', 'logger', 'topics', 'init', 'schemaRegistry', 'kafkaVersion'];
 
 /**
  * Starts a broker in this process, in memory by default. Resolves when it is ready for clients. Rejects with a
@@ -19,7 +16,6 @@ const OPTIONS = ['storage', 'port', 'configs', 'logger', 'topics', 'init', 'sche
  * console.log(broker.bootstrapServers);
  */
 export async function startBroker(options: StartBrokerOptions = {}): Promise<EmbeddedBroker> {
-  rejectUnknown('startBroker', options, OPTIONS);
-  rejectUnknownKeys(Object.keys(options.configs ?? {}));
+  checkStartOptions('startBroker', options, ['storage', 'port']);
   return launchBroker(options);
 }

@@ -1,9 +1,6 @@
-import { rejectUnknownKeys } from '../broker/config/warnings.ts';
-import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import type { EmbeddedCluster } from './cluster/embedded-cluster.ts';
 import type { StartClusterOptions } from './cluster/launch-cluster.ts';
-
-const OPTIONS = ['brokers', 'topics', 'init', 'configs', 'losesWrites', 'logger', 'schemaRegistry', 'kafkaVersion'];
+import { checkStartOptions } from './start-options.ts';
 
 /**
  * Starts an in-process, in-memory cluster that any Kafka client can connect to. Resolves once all brokers have
@@ -12,8 +9,7 @@ const OPTIONS = ['brokers', 'topics', 'init', 'configs', 'losesWrites', 'logger'
  * @example await using cluster = await startCluster({ brokers: 3, topics: { orders: 1 } });
  */
 export async function startCluster(options: StartClusterOptions = {}): Promise<EmbeddedCluster> {
-  rejectUnknown('startCluster', options, OPTIONS);
-  rejectUnknownKeys(Object.keys(options.configs ?? {}));
+  checkStartOptions('startCluster', options, ['brokers', 'losesWrites']);
   const { launchCluster } = await import('./cluster/launch-cluster.ts');
   return launchCluster(options);
 }

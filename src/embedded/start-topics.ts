@@ -4,19 +4,29 @@ import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/resources/topics.ts';
 import type { TopicConfigs } from '../common/config/config-types.ts';
 import { rejectUnknownTopicConfigs } from '../common/config/topic-keys.ts';
-import { rejectUnknown } from '../common/text/refuse-unknown.ts';
+import { integerOf, objectOf, readOptions, stringOf } from './read-options.ts';
 import type { KafkaRelease } from './releases/kafka-release.ts';
 
 export type TopicOptions = Omit<NewTopic, 'name' | 'configs'> & { readonly configs?: TopicConfigs };
 /** Maps topic names to a partition count or to topic options. */
 export type StartTopics = Readonly<{ [name: string]: number | TopicOptions }>;
 
-const TOPIC_OPTIONS = ['numPartitions', 'replicationFactor', 'configs'];
+const TOPIC_OPTIONS = { numPartitions: integerOf, replicationFactor: integerOf, configs: configsOf };
 
-export function checkTopicOptions(whose: string, options: TopicOptions, release: KafkaRelease | undefined): void {
-  rejectUnknown(whose, options, TOPIC_OPTIONS);
+function configsOf(name: string, given: unknown): Record<string, string> {
+  return Object.fromEntries(Object.entries(objectOf(name, given)).map(([key, value]) => [key, String(value)]));
+}
+
+export function newTopic(
+  whose: string,
+  name: string,
+  given: TopicOptions,
+  release: KafkaRelease | undefined,
+): NewTopic {
+  const options = readOptions(whose, given, TOPIC_OPTIONS);
   const configs = Object.entries(options.configs ?? {});
-  rejectUnknownTopicConfigs(Object.fromEntries(configs.filter(([name]) => !release?.configs.hasTopicConfig(name))));
+  rejectUnknownTopicConfigs(Object.fromEntries(configs.filter(([key]) => !release?.configs.hasTopicConfig(key))));
+  return { name: stringOf('name', name), ...options };
 }
 
 /** Converts the `topics` option to topic definitions. Throws for misspelt options, before the broker starts. */
@@ -26,8 +36,7 @@ export function newTopics(topics: StartTopics, release: KafkaRelease | undefined
     if (typeof options.numPartitions === 'string') {
       throw new TypeError(`topics must be { name: partitions }, as in { orders: 3 }, not ${JSON.stringify(topics)}`);
     }
-    checkTopicOptions(`topic ${name}`, options, release);
-    return { name, ...options };
+    return newTopic(`topic ${name}`, name, options, release);
   });
 }
 

@@ -2,7 +2,7 @@ import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
 import type { Isolation } from '../client/consume/offsets.ts';
 import type { ConsumedMessage as FetchedMessage } from '../client/messages.ts';
 import type { EmbeddedLink } from './link.ts';
-import { integerOf, isolationOf, startOf } from './read-options.ts';
+import type { ReadFrom } from './read-messages.ts';
 
 /** How long each fetch waits for new messages, which limits how late an added partition is noticed. */
 const WAIT_MS = 1_000;
@@ -46,7 +46,7 @@ type Convert<M> = (messages: readonly FetchedMessage[]) => Promise<M[]>;
 export function messageStream<M>(
   client: EmbeddedLink,
   topic: string,
-  options: StreamOptions,
+  options: ReadFrom & Pick<StreamOptions, 'signal'>,
   gone: AbortSignal,
   convert: Convert<M>,
 ): MessageStream<M> {
@@ -69,14 +69,14 @@ export function messageStream<M>(
 async function* read<M>(
   client: EmbeddedLink,
   topic: string,
-  { partition, offset = 'earliest', ...options }: StreamOptions,
+  { partition, offset = { kind: 'earliest' }, isolation = 'read_committed' }: ReadFrom,
   signal: AbortSignal,
   convert: Convert<M>,
 ): AsyncGenerator<M, undefined> {
-  const reader = client.reader({ isolation: isolationOf(options.isolation) });
-  const partitions = partition === undefined ? undefined : [integerOf('partition', partition)];
+  const reader = client.reader({ isolation });
+  const partitions = partition === undefined ? undefined : [partition];
   try {
-    await reader.open(topic, startOf(offset), { partitions, allowAutoTopicCreation: partition === undefined });
+    await reader.open(topic, offset, { partitions, allowAutoTopicCreation: partition === undefined });
     while (!signal.aborted) {
       for (const message of await convert(await reader.read({ maxWaitMs: WAIT_MS, signal }))) {
         if (signal.aborted) return;

@@ -106,8 +106,8 @@ describe.each(Object.entries(EXPORTS))('%s', (entry, list) => {
   test('declares no internal classes', () => {
     const text = [...withImports(fileOf(entry))].map(read).join('');
     const classes = Array.from(text.matchAll(/^declare (?:abstract )?class (\w+)/gm), ([, name]) => name!);
-    // `EmbeddedClient` is the base class of `EmbeddedBroker` and `EmbeddedCluster`.
-    const published = ['EmbeddedClient', ...Object.values(EXPORTS).flatMap((each) => each.split(/\s+/))];
+    // `EmbeddedTarget` is the base class of `EmbeddedBroker` and `EmbeddedCluster`.
+    const published = ['EmbeddedTarget', ...Object.values(EXPORTS).flatMap((each) => each.split(/\s+/))];
     expect(classes.filter((name) => !published.includes(name))).toEqual([]);
   });
 

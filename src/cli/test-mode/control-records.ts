@@ -2,50 +2,38 @@
 
 import type { ConsumedMessage } from '../../client/consume/consumed-message.ts';
 import { headerEntries, type Message } from '../../client/messages.ts';
-import type { EmbeddedClient } from '../../embedded/embedded-client.ts';
+import type { EmbeddedTarget } from '../../embedded/embedded-target.ts';
+import { booleanOf, fieldsOf, integerOf, oneOf, reject } from '../../embedded/read-options.ts';
 import { JsonText } from '../../services/records/json/json-text.ts';
 import type { JsonHeaders, JsonValue } from '../../services/records/json/json-values.ts';
 import { toJsonMessage, toMessage } from '../../services/records/messages/messages.ts';
-import type { Fields } from './fields.ts';
 
-export const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'delayMs', 'at'];
+const recordOf = fieldsOf({
+  key: bytesOf,
+  value: bytesOf,
+  headers: headersOf,
+  partition: integerOf,
+  timestamp: integerOf,
+  delayMs: integerOf,
+  at: integerOf,
+});
 
-export function readRecord(record: Fields): Message {
-  const bytes = (name: string): JsonValue => {
-    const value = record.values[name];
-    return isJsonValue(value) ? value : record.reject(name, 'a string, {"base64": …} or {"json": …}');
-  };
-  const headers = (name: string): JsonHeaders => {
-    const value = record.values[name];
-    return isJsonHeaders(value) ? value : record.reject(name, 'an object of values, or a list of {"key", "value"}');
-  };
-  const integer = (name: string): number => record.integer(name);
-  const json = record.optional({
-    key: bytes,
-    value: bytes,
-    headers,
-    partition: integer,
-    timestamp: integer,
-    delayMs: integer,
-    at: integer,
-  });
-  return toMessage(json, record.nameOf(''));
+export function messageOf(name: string, given: unknown): Message {
+  return toMessage(recordOf(name, given), `${name}.`);
 }
 
-/** Reads the `keySchema` or `valueSchema` field of a request. */
-export function readSchema(request: Fields, name: string) {
-  const given = request.object(name, ['id', 'subject', 'version', 'message', 'plain', 'schema', 'schemaType']);
-  const string = (field: string): string => given.string(field);
-  const integer = (field: string): number => given.integer(field, 1);
-  return given.optional({
-    id: integer,
-    subject: string,
-    version: integer,
-    message: string,
-    plain: (field) => given.boolean(field),
-    schema: (field) => (typeof given.values[field] === 'string' ? string(field) : JSON.stringify(given.values[field])),
-    schemaType: (field) => given.oneOf(field, ['AVRO', 'JSON', 'PROTOBUF']),
-  });
+function bytesOf(name: string, given: unknown): JsonValue {
+  return isJsonValue(given) ? given : reject(name, 'a string, {"base64": …} or {"json": …}', given);
+}
+
+function headersOf(name: string, given: unknown): JsonHeaders {
+  return isJsonHeaders(given) ? given : reject(name, 'an object of values, or a list of {"key", "value"}', given);
+}
+
+export interface ReadRequest {
+  readonly topic: string;
+  readonly format?: unknown;
+  readonly decode?: unknown;
 }
 
 /**
@@ -53,12 +41,12 @@ export function readSchema(request: Fields, name: string) {
  * format fails immediately instead of after waiting for records.
  */
 export async function recordsResponse(
-  target: Pick<EmbeddedClient, 'decodeToJson'>,
-  request: Fields,
+  target: Pick<EmbeddedTarget, 'decodeToJson'>,
+  request: ReadRequest,
   read: () => Promise<readonly ConsumedMessage[]>,
 ) {
-  const format = request.has('format') ? request.oneOf('format', ['text', 'json', 'base64']) : 'text';
-  const decodes = request.has('decode') && request.boolean('decode');
+  const format = oneOf(['text', 'json', 'base64'])('format', request.format ?? 'text');
+  const decodes = booleanOf('decode', request.decode ?? false);
   const stored = (await read()).map((message) => ({
     ...message,
     headers: headerEntries(message.headers).map(([key, value = null]) => ({ key, value })),

@@ -6,11 +6,11 @@ import { urlOf } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
+import { objectOf } from '../../embedded/read-options.ts';
 import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';
 import { isJsonValue } from '../../services/records/json/json-values.ts';
 import { bodyText, parseRequestJson } from '../../services/records/json/request-json.ts';
 import { rejectBrowsers } from './browser-check.ts';
-import { Fields } from './fields.ts';
 
 const MAX_BODY_BYTES = 64 * 1024 * 1024;
 
@@ -19,8 +19,11 @@ export interface Route {
   readonly operation: string;
   /** The fields allowed in the query string and the body. Null if `handle` checks them itself. */
   readonly fields: readonly string[] | null;
-  /** Returns the response body, or undefined for status 204. */
-  handle(request: Fields): unknown;
+  /**
+   * Returns the response body, or undefined for status 204. It declares the types that the fields should have, and the
+   * embedded API validates their values.
+   */
+  handle(fields: never): unknown;
 }
 
 /**
@@ -95,7 +98,7 @@ export class ControlServer {
       if (parameters === undefined) continue;
       const given = { ...Object.fromEntries(new URLSearchParams(query)), ...body };
       if (route.fields !== null) rejectUnknown(route.operation, given, route.fields, 'field');
-      return route.handle(new Fields({ ...given, ...parameters }));
+      return route.handle({ ...objectOf('the body', given), ...parameters } as never);
     }
     const known = this.#routes.map((route) => route.operation).join(', ');
     throw new KafkaError('RESOURCE_NOT_FOUND', `there is no route ${operation}; the routes are ${known}`);

@@ -1,28 +1,20 @@
 import { resolve } from 'node:path';
-import type { TestDiagnostics } from '../../broker/diagnostics/diagnostics.ts';
 import type { Broker } from '../../broker/node/broker.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { schemasOf } from '../../client/local/local-requests.ts';
-import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
-import type { AdjustableClock } from '../../common/platform/adjustable-clock.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { ProcessClock, SimulatedMachine } from '../../common/platform/simulation/simulated-machine.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import { InlineExecutor } from '../../common/platform/workers/executor.ts';
-import type { Init } from '../../services/init/init.ts';
-import type { ConnectedConsumers } from '../connected-consumers.ts';
-import type { EarlierTopics } from '../earlier-topics.ts';
 import type { FaultInjector } from '../faults/active-fault.ts';
 import { Faults } from '../faults/faults.ts';
-import type { Heartbeats } from '../heartbeats.ts';
-import { inOrder } from '../interceptors.ts';
-import { addressesOf, type LaunchedBroker, launch, type Settings, THROWAWAY_DATA } from '../launch.ts';
+import { addressesOf, type LaunchedBroker, launch } from '../launch.ts';
 import type { RequestClient } from '../link.ts';
-import type { KafkaRelease } from '../releases/kafka-release.ts';
+import type { SharedParts } from '../shared-parts.ts';
+import type { Settings } from '../start-options.ts';
 import type { BrokerNetwork, ClusterNetwork } from './cluster-network.ts';
 
 const CONTROLLER = 'CONTROLLER';
@@ -37,30 +29,12 @@ const DEFAULT_PROTOCOLS = 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAIN
 const DIRECTORY = resolve('/samsa');
 
 /** State shared by all brokers of a cluster. */
-export interface ClusterParts {
+export interface ClusterParts extends SharedParts {
   readonly clusterId: string;
   /** The IDs of the brokers that are also controllers. */
   readonly controllers: readonly number[];
-  /** The user's settings, merged with the test defaults. */
-  readonly settings: Settings;
   readonly network: ClusterNetwork;
-  readonly clock: Clock;
-  /** The real-time clock that the brokers use. It pauses while the event loop is blocked. */
-  readonly nodeClock: Clock;
-  /** A clock that follows `nodeClock`, plus any time by which tests have advanced it. */
-  readonly testClock: AdjustableClock;
-  readonly defersHttp: boolean;
-  readonly logger: Logger;
-  /** Cluster-wide faults. */
-  readonly faults: Faults;
-  readonly earlierTopics: EarlierTopics;
-  readonly consumers: ConnectedConsumers;
-  readonly heartbeats: Heartbeats;
-  readonly diagnostics: TestDiagnostics;
-  readonly release: KafkaRelease | undefined;
   readonly losesWrites: boolean;
-  /** Call this whenever a broker's state changes. */
-  readonly changed: () => void;
 }
 
 /**
@@ -99,7 +73,7 @@ export class ClusterNode implements ClusterBroker {
   readonly #machine: SimulatedMachine;
   #network: BrokerNetwork | undefined;
   /**
-   * A wrapper around `nodeClock` for the current simulated process. Its timers are cancelled when that process stops.
+   * A wrapper around `wallClock` for the current simulated process. Its timers are cancelled when that process stops.
    */
   #livenessClock: ProcessClock | undefined;
   #launched: LaunchedBroker | undefined;
@@ -123,17 +97,17 @@ export class ClusterNode implements ClusterBroker {
     this.nodeId = nodeId;
     this.name = nameOf(nodeId);
     this.#parts = parts;
-    const { testClock, losesWrites: tracksDurability } = parts;
+    const { clock, losesWrites: tracksDurability } = parts;
     this.#machine = new SimulatedMachine({
       name: this.name,
-      clock: testClock,
+      clock,
       random: systemRandom,
       network: parts.network.links,
       diskMs: [0, 0],
       tracksDurability,
     });
     this.faults = new Faults({
-      clock: testClock,
+      clock,
       disk: () => this.#machine.disk,
       expectations: parts.faults.expectations,
     });
@@ -153,26 +127,26 @@ export class ClusterNode implements ClusterBroker {
   }
 
   get schemaRegistryUrl(): string {
-    return this.#running.schemaRegistryUrl();
+    return this.launched.schemaRegistryUrl();
   }
 
   get httpUrl(): string {
-    return this.#running.httpUrl();
+    return this.launched.httpUrl();
   }
 
   /** The running broker. Accessing it throws a `ConnectionError` if the broker is not running. */
   get broker(): Broker {
-    return this.#running.broker;
+    return this.launched.broker;
   }
 
-  get #running(): LaunchedBroker {
+  get launched(): LaunchedBroker {
     if (this.#launched === undefined) throw new ConnectionError(`broker ${this.nodeId} is not running`);
     return this.#launched;
   }
 
   /** Opens an in-process connection, which closes when the broker stops or is killed. */
   async connect(): Promise<BrokerLink> {
-    const connection = this.#running.client.cluster.createChild();
+    const connection = this.launched.client.cluster.createChild();
     this.#connections.push(connection);
     return connection.any();
   }
@@ -188,31 +162,29 @@ export class ClusterNode implements ClusterBroker {
     if (this.#machine.isRunning) return;
     const ports = this.#machine.boot();
     const network = this.#parts.network.of(this.name);
-    const livenessClock = new ProcessClock(this.#parts.nodeClock, () => 0);
+    const livenessClock = new ProcessClock(this.#parts.wallClock, () => 0);
     this.#livenessClock = livenessClock;
     this.#network = network;
-    this.#killed = new Promise((_, reject) => {
+    const killed = new Promise<never>((_, reject) => {
       this.#rejectKilled = reject;
     });
+    this.#killed = killed;
     try {
-      this.#launched = await Promise.race([this.#launch({ ...ports, network }, livenessClock), this.#killed]);
+      const launched = await Promise.race([this.#launch({ ...ports, network }, livenessClock), killed]);
+      this.#launched = { ...launched, runInit: (part) => Promise.race([launched.runInit(part), killed]) };
     } catch (failure) {
       this.#end();
       throw failure;
     }
-    const { broker, failed } = this.#launched;
     // A fatal error terminates the simulated process.
-    void failed.then(() => this.kill());
-    const { host, port } = broker.advertisedListeners[0]!;
-    this.#address = hostAndPort(host, port);
+    void this.#launched.failed.then(() => this.kill());
+    this.#address = this.#launched.address;
     this.#addresses = addressesOf(this.#launched);
-    broker.onChange(this.#parts.changed);
     this.#parts.changed();
   }
 
   async #launch(ports: ReturnType<SimulatedMachine['boot']>, livenessClock: Clock): Promise<LaunchedBroker> {
-    const { clusterId, controllers, settings, logger, faults, earlierTopics, consumers, heartbeats, defersHttp } =
-      this.#parts;
+    const { clusterId, controllers, settings, logger, faults } = this.#parts;
     const { nodeId } = this;
     const isController = controllers.includes(nodeId);
     const voters = controllers.map((id) => `${id}@${nameOf(id)}:${CONTROLLER_PORT}`);
@@ -222,9 +194,8 @@ export class ClusterNode implements ClusterBroker {
     const inside = Object.entries(own).map(([listener, port]) => `${listener}://${this.name}:${port}`);
     const { 'listener.security.protocol.map': map = DEFAULT_PROTOCOLS } = settings;
 
-    return launch({
+    return launch(this.#parts, {
       settings: {
-        ...THROWAWAY_DATA,
         ...settings,
         'node.id': nodeId,
         listeners: [listeners, ...inside].join(),
@@ -238,32 +209,13 @@ export class ClusterNode implements ClusterBroker {
       },
       ...ports,
       livenessClock,
-      defersHttp,
       clusterId,
       executor: new InlineExecutor(ports),
       sandbox: new DefaultSandbox(logger),
       logger: logger.child({ broker: nodeId }),
-      intercept: inOrder([consumers, faults, this.faults, heartbeats.behind([faults, this.faults]), earlierTopics]),
-      memberGrace: heartbeats.grace,
-      testDiagnostics: this.#parts.diagnostics,
       faults: [faults, this.faults],
-      release: this.#parts.release,
-      topics: [],
       advice: 'start it again',
     });
-  }
-
-  /**
-   * Applies the initial state (the `init` option) through this broker. `apply` applies all of it, and `createTopics`
-   * creates only its topics. Rejects if the broker is killed.
-   */
-  async runInit(init: Init | undefined, part: 'apply' | 'createTopics'): Promise<void> {
-    if (init !== undefined) await Promise.race([init[part](this.broker, this.#running.initOptions), this.#killed]);
-  }
-
-  /** Clears the state left by HTTP requests, such as REST consumers. */
-  async resetHttp(): Promise<void> {
-    await this.#launched?.http?.reset();
   }
 
   /** Kills the simulated process. */

@@ -1,5 +1,6 @@
 import { type Random, seededRandom } from '../../common/platform/random.ts';
 import { count } from '../../common/text/wording.ts';
+import { booleanOf, readOptions } from '../read-options.ts';
 import type { AffectedRequest, Fault } from './fault.ts';
 import { Selection } from './selection.ts';
 
@@ -122,7 +123,8 @@ export class ActiveFault implements InjectedFault {
     return new Promise((resolve, reject) => this.#waiting.add({ times, resolve, reject }));
   }
 
-  release({ disconnect = false } = {}): void {
+  release(options: { readonly disconnect?: boolean } = {}): void {
+    const { disconnect } = readOptions('release', options, { disconnect: booleanOf });
     for (const request of this.heldRequests) {
       if (disconnect || 'blackHole' in this.fault) request.end();
       else request.resume();

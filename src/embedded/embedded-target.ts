@@ -3,84 +3,62 @@ import {
   type ConnectedClient,
   type FindingCode,
   mergeClients,
-  mergeFindings,
   type TracedRequest,
   type TraceFilter,
 } from '../../protocol/samsa/diagnostics.ts';
-import { isOrdinary } from '../../protocol/samsa/finding-codes.ts';
-import type { Detection } from '../broker/diagnostics/detectors/detector.ts';
-import type { TestDiagnostics } from '../broker/diagnostics/diagnostics.ts';
+import { partitionName } from '../../protocol/topic-partition.ts';
+import type { MetadataImage } from '../broker/metadata/image/image.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { type ConsumedMessage, toConsumed } from '../client/consume/consumed-message.ts';
 import type { Isolation } from '../client/consume/offsets.ts';
-import type { PartitionReader } from '../client/consume/partition-reader.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import { withRetriesDeleted } from '../client/groups/groups.ts';
 import type { ConsumedMessage as FetchedMessage, Message } from '../client/messages.ts';
-import { PARTITIONER_NAMES } from '../client/produce/partitioner.ts';
 import { type Delayed, type ProducedMessage, produceMessages } from '../client/produce/produced-message.ts';
 import type { ProduceOptions } from '../client/produce/producer.ts';
 import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/connection.ts';
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
 import { checkDrained, type JobCounts } from '../client/share/job-counts.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
-import { nextIteration, sleep, waitAtMost } from '../common/async/sleep.ts';
+import { Mutex } from '../common/async/mutex.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
-import type { Clock } from '../common/platform/clock.ts';
-import { withRunnableCommands } from '../common/text/advice.ts';
-import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import type { DecodedMessage as JsonMessage } from '../services/schema-registry/wire.ts';
+import type { ClusterBroker } from './cluster/cluster-node.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
 import { type DecodedMessage, toDecoded } from './decoded-message.ts';
 import type { FaultInjector } from './faults/active-fault.ts';
 import type * as Scenarios from './faults/scenarios.ts';
-import {
-  appendLines,
-  checkCodes,
-  FINAL_CODES,
-  hintsFrom,
-  listFindings,
-  malformedRecord,
-  rangeAround,
-  withMalformedRecord,
-} from './findings.ts';
+import { codesOf, hintsFrom } from './findings.ts';
+import type { LaunchedBroker } from './launch.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
-import { amountOf, booleanOf, integerOf, isolationOf, type Long, startOf } from './read-options.ts';
-import type { KafkaRelease } from './releases/kafka-release.ts';
+import {
+  CONSUME_OPTIONS,
+  PRODUCE_OPTIONS,
+  REDELIVER_OPTIONS,
+  STREAM_OPTIONS,
+  TRACE_OPTIONS,
+  WAIT_OPTIONS,
+} from './method-options.ts';
+import { readPartition, readTopic } from './read-messages.ts';
+import { amountOf, booleanOf, integerOf, type Long, readOptions } from './read-options.ts';
 import type { DataMessage, SchemaOptions, WithSchema } from './schema-options.ts';
-import { Signal } from './signal.ts';
-import { checkTopicOptions, type TopicOptions } from './start-topics.ts';
+import type { SharedParts } from './shared-parts.ts';
+import { createMissingTopics, newTopic, type TopicOptions } from './start-topics.ts';
 import { type MessageStream, messageStream, type StartOffset, type StreamOptions } from './stream.ts';
+import { TestFindings } from './test-findings.ts';
 import { EmbeddedTransaction, type Transaction } from './transaction.ts';
+import { type WaitOptions, waitFor } from './wait-for.ts';
 
-const DEFAULT_MAX_MESSAGES = 500;
 /**
  * The default `waitFor` timeout. It is shorter than the 5 s test timeout of vitest and jest, so that a failing test
  * reports what it was waiting for instead of a generic timeout.
  */
 const WAIT_TIMEOUT_MS = 4_000;
-const WAIT_INTERVAL_MS = 50;
 /** The members of a KIP-848 group need a few heartbeats, which are 2 s apart, to rebalance. */
 const REBALANCE_TIMEOUT_MS = 15_000;
-const CONSUME_OPTIONS = ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation', 'decode'];
-const STREAM_OPTIONS = ['partition', 'offset', 'isolation', 'decode', 'signal'];
-/** @internal */
-export const PRODUCE_OPTIONS = [
-  'acks',
-  'timeoutMs',
-  'compression',
-  'partitioner',
-  'allowAutoTopicCreation',
-  'keySchema',
-  'valueSchema',
-];
-/** Guards a failed wait against a broker that is killed while it looks for findings. */
-const EXPLAIN_TIMEOUT_MS = 5_000;
-/** Longer than a record or a transaction marker that is already on its way takes to arrive. */
-const IN_FLIGHT_MS = 500;
-const TRACE_OPTIONS = ['clientId', 'topic', 'groupId', 'api', 'skipsIdle', 'after'];
-const WAIT_OPTIONS = ['timeout', 'interval'];
+/** How long the brokers may take to start or to agree, generous enough for a busy machine. */
+const SETTLE_TIMEOUT_MS = 30_000;
 
 /** Decodes keys and values with their schemas. */
 type Decoding = { readonly decode: true };
@@ -110,78 +88,271 @@ export interface ConsumeOptions {
 export type EmbeddedQueueOptions = QueueOptions & Pick<ConnectionOptions, 'clientId'>;
 
 /**
- * The same options as vitest's `vi.waitFor`.
- * @example await broker.waitForRecords('orders', 3, { timeout: 10_000 });
+ * Controls the broker's time in tests.
+ * @example await broker.clock.advance(60_000);
  */
-export interface WaitOptions {
-  /** In milliseconds. Default: `waitTimeoutMs`, which is initially 4,000. */
-  readonly timeout?: number;
-  /** Milliseconds between checks. Each change of the broker's state also causes one. Default: 50. */
-  readonly interval?: number;
+export interface TestClock {
+  /** Milliseconds since the epoch on the broker's clock. */
+  now(): number;
+  /** Advances the broker's clock and fires all timers that become due, in order. Running consumers stay in their groups. */
+  advance(ms: number | bigint): Promise<void>;
 }
 
-/** Test helpers to produce, consume and wait on an embedded broker or cluster. */
-export abstract class EmbeddedClient {
+/** What an embedded broker and an embedded cluster have in common: the helpers of a test, over a list of brokers. */
+export abstract class EmbeddedTarget implements AsyncDisposable {
   /** The default timeout of all methods that wait. A reset does not change it. */
   waitTimeoutMs: number = WAIT_TIMEOUT_MS;
-  abstract readonly faults: FaultInjector;
-  abstract readonly addresses: string[];
+  abstract readonly brokers: readonly ClusterBroker[];
+  /** The brokers' clock. Advancing it never causes a failover in a cluster. */
+  readonly clock: TestClock;
+  /** In a cluster, a fault with `count: 1` affects a single request, whichever broker receives it. */
+  readonly faults: FaultInjector;
+  readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
+  readonly #what: 'broker' | 'cluster';
+  readonly #parts: SharedParts;
   readonly #transactionalId: string;
   readonly #systemTopics: SystemTopics;
-  readonly #release: KafkaRelease | undefined;
+  readonly #findings: TestFindings;
+  readonly #queues = new Set<Pick<Queue, 'close'>>();
+  readonly #resets = new Mutex();
+  #closing: Promise<void> | undefined;
   #transactions: Transactions;
   /** An abort controller that is triggered when a reset or close discards the broker's data. */
   #gone = new AbortController();
-  readonly #queues = new Set<Pick<Queue, 'close'>>();
 
   /** @internal */
-  constructor(
-    transactionalId: string,
-    settings: { text(key: string): string | null | undefined },
-    release: KafkaRelease | undefined,
-  ) {
-    this.#release = release;
-    const schemasTopic = settings.text('schema.registry.topic') ?? SCHEMAS_TOPIC;
+  constructor(what: 'broker' | 'cluster', parts: SharedParts, { broker }: LaunchedBroker, transactionalId: string) {
+    this.#what = what;
+    this.#parts = parts;
+    this.clock = parts.clock;
+    this.faults = parts.faults;
+    const schemasTopic = broker.settings.text('schema.registry.topic') ?? SCHEMAS_TOPIC;
     this.#systemTopics = new SystemTopics(schemasTopic, 'Use reset() to start afresh');
+    this.#findings = new TestFindings(this, parts, () => this.#healthyBrokers());
     this.#transactionalId = transactionalId;
     this.#transactions = new Transactions(transactionalId);
   }
 
-  /** @internal Throws if the broker or cluster is closed. */
-  protected abstract openLink(): EmbeddedLink;
+  /** @internal The built-in client. */
+  protected abstract readonly link: EmbeddedLink;
   /** @internal Opens an additional client that is subject to faults and uses the brokers' clock. */
   protected abstract openClient(clientId: string): { readonly cluster: Cluster; close(): unknown };
-  /** @internal Returns a running broker, whose sandbox is needed to encode messages with a schema. */
-  protected abstract runningBroker(): Broker;
   /** @internal */
-  protected abstract runningBrokers(): Broker[];
+  protected abstract running(): LaunchedBroker[];
+  /** @internal Resolves once every broker is running, and sees all the others. */
+  protected abstract recover(): Promise<void>;
   /** @internal */
-  protected abstract readonly diagnostics: TestDiagnostics;
-  /** @internal */
-  protected abstract readonly brokerClock: Clock;
-  /** @internal The real-time clock, used by code that waits for the brokers. */
-  protected abstract readonly wallClock: Clock;
-  /** @internal Calls `callback` whenever a broker's state changes. Returns an unsubscribe function. */
-  protected abstract onChange(callback: () => void): () => void;
+  protected abstract shutDown(resetDone: Promise<void>): Promise<void>;
 
-  /** @internal Ends all streams and queues and discards transaction state, before the data is deleted. */
-  protected forgetContent(): void {
+  /** @internal The running brokers that are not isolated. */
+  protected reachable(): LaunchedBroker[] {
+    return this.running();
+  }
+
+  /** @internal */
+  protected abandonFaults(): void {
+    this.#parts.faults.abandon();
+  }
+
+  /** @internal */
+  protected get isOpen(): boolean {
+    return this.#closing === undefined;
+  }
+
+  /** @internal Creates the `init` state and the `topics`. If that fails, it stops the brokers. */
+  async open(): Promise<this> {
+    try {
+      await this.recover();
+      await this.#applyInit(this.#anyBroker());
+      await createMissingTopics(this.link, this.#parts.topics);
+      return this;
+    } catch (failure) {
+      await this.close();
+      throw failure;
+    }
+  }
+
+  /**
+   * Removes everything that clients have created, and recreates the `topics` and `init` options. Removes all faults,
+   * and drops the requests that they hold. Restarts stopped or failed brokers on their ports, heals the network, and
+   * returns the clock to real time. Concurrent resets are serialized. After resetting, rejects if `faults.verify()`
+   * would have thrown.
+   *
+   * Clients stay connected. Consumers first give up their partitions, and then read their topics, which are recreated
+   * empty, from offset 0.
+   */
+  async reset(): Promise<void> {
+    this.#expectOpen();
+    return this.#resets.run(() => this.#parts.faults.expectations.verifyAfter(() => this.#reset()));
+  }
+
+  async #reset(): Promise<void> {
+    const { clock, consumers, diagnostics } = this.#parts;
+    this.#endWork();
+    await clock.rewind();
+    await this.recover();
+    await Promise.all(this.running().map(({ http }) => http?.reset()));
+
+    let before: MetadataImage;
+    await consumers.reset(this.link, {
+      wipe: () => {
+        before = this.#image();
+        return this.#wipe();
+      },
+      recreated: async () => {
+        await (await this.#controller()).broker.restoreLeaderEpochs(before);
+        await this.syncMetadata();
+      },
+      seed: async () => {
+        await this.#applyInit(await this.#controller());
+        for (const { broker } of this.running()) broker.diagnostics.reset();
+        diagnostics.findings.clear();
+        diagnostics.trace.clear();
+      },
+    });
+  }
+
+  async #wipe(): Promise<void> {
+    const controller = await this.#controller();
+    for (const { broker } of this.running()) broker.beforeReset();
+    // Create the topics in the same event loop iteration as the reset, before another client can auto-create them with a
+    // different partition count.
+    const [gone] = await Promise.all([
+      controller.broker.reset(),
+      controller.runInit('createTopics'),
+      createMissingTopics(this.link, this.#parts.topics),
+    ]);
+    this.#parts.earlierTopics.add(gone);
+    // Otherwise a broker could still report the records of a deleted topic, and the init state's records would not be
+    // written.
+    await this.syncMetadata();
+  }
+
+  async #applyInit(through: LaunchedBroker): Promise<void> {
+    if (this.#parts.init === undefined) return;
+    await through.runInit('apply');
+    await this.syncMetadata();
+  }
+
+  /**
+   * Stops the brokers, and removes a temporary directory. Idempotent. After closing, the first call rejects if
+   * `faults.verify()` would have thrown.
+   */
+  close(): Promise<void> {
+    return this.#parts.faults.expectations.verifyAfter(() => {
+      this.#closing ??= this.#close();
+      return this.#closing;
+    });
+  }
+
+  #close(): Promise<void> {
+    this.#endWork();
+    this.#parts.consumers.close();
+    return this.shutDown(this.#resets.settled());
+  }
+
+  /** Ends all streams, queues, transactions and faults, before the data is deleted. */
+  #endWork(): void {
     for (const queue of [...this.#queues]) void queue.close({ force: true });
     this.#gone.abort();
     this.#gone = new AbortController();
     this.#transactions = new Transactions(this.#transactionalId);
+    this.abandonFaults();
   }
 
-  /** @internal Discards the findings, the trace and what is known about clients, after the data has been deleted. */
-  protected forgetDiagnostics(): void {
-    for (const { diagnostics } of this.runningBrokers()) diagnostics.reset();
-    this.diagnostics.findings.clear();
-    this.diagnostics.trace.clear();
+  readonly #expectOpen = (): void => {
+    if (!this.isOpen) throw new Error(`the ${this.#what} is closed; start another one`);
+  };
+
+  #openLink(): EmbeddedLink {
+    this.#expectOpen();
+    return this.link;
+  }
+
+  /** @internal Waits until the brokers have reached a state. A reset that precedes `close` still needs them to. */
+  protected settle<T>(callback: () => T | Promise<T>): Promise<T> {
+    const expectOpen = (): void => void (this.running().length > 0 || this.#expectOpen());
+    return waitFor({ ...this.#parts, expectOpen }, callback, { timeout: SETTLE_TIMEOUT_MS });
+  }
+
+  /** @internal Resolves once all reachable brokers have applied the latest metadata. */
+  protected async syncMetadata(): Promise<void> {
+    const { offset } = this.#image();
+    await this.settle(() => this.reachable().every(({ broker }) => broker.appliedMetadataOffset >= offset));
+  }
+
+  /** The latest metadata image among the reachable brokers. */
+  #image(): MetadataImage {
+    const images = this.reachable().map(({ broker }) => broker.credentials.image());
+    const [newest] = images.sort((a, b) => b.offset - a.offset);
+    if (newest === undefined) throw new Error('no broker can be reached');
+    return newest;
+  }
+
+  #controller(): Promise<LaunchedBroker> {
+    return this.settle(() => this.#reach(this.#image().controllerId, 'the active controller'));
+  }
+
+  #reach(nodeId: number, role: string): LaunchedBroker {
+    const found = this.reachable().find(({ broker }) => Number(broker.settings.text('node.id')) === nodeId);
+    if (found !== undefined) return found;
+    throw new Error(nodeId < 0 ? `no broker is ${role}` : `broker ${nodeId} is ${role} but cannot be reached`);
+  }
+
+  #anyBroker(): LaunchedBroker {
+    const found = this.reachable()[0] ?? this.running()[0];
+    if (found === undefined) throw new Error('no broker is running');
+    return found;
+  }
+
+  #healthyBrokers(): Broker[] {
+    return this.isOpen ? this.running().flatMap(({ broker, failure }) => (failure() ? [] : [broker])) : [];
+  }
+
+  /** `host:port` of each broker, for the kafkajs `brokers` option. */
+  get addresses(): string[] {
+    return this.brokers.map(({ address }) => address);
+  }
+
+  /** `host:port` of each broker, separated by commas, for `bootstrap.servers`. */
+  get bootstrapServers(): string {
+    return this.addresses.join(',');
+  }
+
+  /** `http://host:port` of a running broker's first entry in `http.listeners`. Throws if HTTP is not enabled. */
+  get httpUrl(): string {
+    return this.#anyBroker().httpUrl();
+  }
+
+  /** `http://host:port` for Confluent Schema Registry clients. Throws if the schema registry is not enabled. */
+  get schemaRegistryUrl(): string {
+    return this.#anyBroker().schemaRegistryUrl();
+  }
+
+  /** Resolves to the running leader of a partition. Waits for an election if there is none. */
+  async leaderOf(topic: string, partition = 0, options?: number | WaitOptions): Promise<ClusterBroker> {
+    const index = integerOf('partition', partition);
+    const name = partitionName({ topic, partition: index });
+    return this.waitFor(() => {
+      const found = this.#image().topicsByName.get(topic)?.partitions.get(index);
+      if (found === undefined) throw new Error(`there is no partition ${name}`);
+      return this.#reachableBroker(found.leader, `the leader of ${name}`);
+    }, options);
+  }
+
+  /** Resolves to the running broker that is the active controller. Waits for an election if there is none. */
+  activeController(options?: number | WaitOptions): Promise<ClusterBroker> {
+    return this.waitFor(() => this.#reachableBroker(this.#image().controllerId, 'the active controller'), options);
+  }
+
+  #reachableBroker(nodeId: number, role: string): ClusterBroker {
+    this.#reach(nodeId, role);
+    return this.brokers.find((broker) => broker.nodeId === nodeId)!;
   }
 
   /** Sends any Kafka request without a socket. */
   get client(): RequestClient {
-    return this.openLink();
+    return this.#openLink();
   }
 
   /**
@@ -204,19 +375,22 @@ export abstract class EmbeddedClient {
   async produce(
     topic: string,
     given: DataMessage | readonly DataMessage[],
-    options: ProduceOptions & SchemaOptions = {},
+    givenOptions: ProduceOptions & SchemaOptions = {},
   ): Promise<ProducedMessage | ProducedMessage[]> {
-    rejectUnknown('produce', options, PRODUCE_OPTIONS);
-    if (options.partitioner !== undefined && !PARTITIONER_NAMES.includes(options.partitioner)) {
-      throw new TypeError(`partitioner must be one of ${PARTITIONER_NAMES.join(', ')}, not ${options.partitioner}`);
-    }
+    const options = readOptions('produce', givenOptions, PRODUCE_OPTIONS);
     // The cast is safe because keys and values without a schema are validated when they are converted to records.
     return produceMessages(given as Message | readonly Message[], async (messages) => {
       if ((options.keySchema ?? options.valueSchema) === undefined) {
         return this.client.produce(topic, messages, options);
       }
       const { encodeMessages } = await import('./schema-encoding.ts');
-      const encoded = await encodeMessages(this.runningBroker(), this.openLink().cluster, topic, messages, options);
+      const encoded = await encodeMessages(
+        this.#anyBroker().broker,
+        this.#openLink().cluster,
+        topic,
+        messages,
+        options,
+      );
       return this.client.produce(topic, encoded, options);
     });
   }
@@ -226,48 +400,36 @@ export abstract class EmbeddedClient {
    * be written. A transaction is also aborted after a minute.
    */
   async transaction<T>(work: (tx: Transaction) => T | Promise<T>): Promise<T> {
-    return this.#transactions.run(this.openLink().cluster, (transaction) => work(new EmbeddedTransaction(transaction)));
+    return this.#transactions.run(this.#openLink().cluster, (transaction) =>
+      work(new EmbeddedTransaction(transaction)),
+    );
   }
 
   /** Reads the existing messages of a partition, starting at an offset. */
   consume(topic: string, options: ConsumeOptions & Decoding): Promise<DecodedMessage[]>;
   consume(topic: string, options?: ConsumeOptions): Promise<ConsumedMessage[]>;
   async consume(topic: string, options: ConsumeOptions & MaybeDecoding = {}): Promise<DecodedMessage[]> {
-    rejectUnknown('consume', options, CONSUME_OPTIONS);
-    const convert = this.#converter(options);
-    return convert(await this.#read(topic, options));
+    const { decode, ...range } = readOptions('consume', options, CONSUME_OPTIONS);
+    return this.#convert(await readPartition(this.#openLink(), this.#parts.clock, topic, range), decode);
   }
 
-  async #read(topic: string, options: ConsumeOptions): Promise<FetchedMessage[]> {
-    const { offset = 'earliest' } = options;
-    const partition = integerOf('partition', options.partition ?? 0);
-    const maxMessages = amountOf('maxMessages', options.maxMessages ?? DEFAULT_MAX_MESSAGES);
-    const isolation = isolationOf(options.isolation);
-    const maxWaitMs = amountOf('maxWaitMs', options.maxWaitMs ?? 0);
-    const deadlineMs = this.brokerClock.monotonic() + maxWaitMs;
-    const reader = this.openLink().reader({ isolation, clock: this.brokerClock });
-    await reader.assignAt({ topic, partition }, startOf(offset));
-    return readToEnd(reader, maxMessages, deadlineMs - this.brokerClock.monotonic());
-  }
-
-  #converter({ decode }: MaybeDecoding): (messages: readonly FetchedMessage[]) => Promise<DecodedMessage[]> {
-    if (!booleanOf('decode', decode)) return async (messages) => messages.map(toConsumed);
-    return async (messages) => (await this.decodeToJson(messages)).map(toDecoded);
+  async #convert(messages: readonly FetchedMessage[], decode = false): Promise<DecodedMessage[]> {
+    return decode ? (await this.decodeToJson(messages)).map(toDecoded) : messages.map(toConsumed);
   }
 
   /** @internal Replaces each key and value that has a schema with its JSON text. */
   async decodeToJson(messages: readonly FetchedMessage[]): Promise<JsonMessage[]> {
     if (messages.length === 0) return [];
     const { decodeToJson } = await import('./schema-encoding.ts');
-    return decodeToJson(this.runningBroker(), this.openLink().cluster, messages);
+    return decodeToJson(this.#anyBroker().broker, this.#openLink().cluster, messages);
   }
 
   /** Yields messages as they arrive, for use with `for await`. Ends on reset or close. */
   stream(topic: string, options: StreamOptions & Decoding): MessageStream<DecodedMessage>;
   stream(topic: string, options?: StreamOptions): MessageStream;
   stream(topic: string, options: StreamOptions & MaybeDecoding = {}): MessageStream<DecodedMessage> {
-    rejectUnknown('stream', options, STREAM_OPTIONS);
-    return messageStream(this.openLink(), topic, options, this.#gone.signal, this.#converter(options));
+    const { decode, ...from } = readOptions('stream', options, STREAM_OPTIONS);
+    return messageStream(this.#openLink(), topic, from, this.#gone.signal, (page) => this.#convert(page, decode));
   }
 
   /**
@@ -275,7 +437,7 @@ export abstract class EmbeddedClient {
    * reset or close stops them without waiting for their handlers.
    */
   queue<T = unknown>(name: string, options: EmbeddedQueueOptions = {}): Queue<T> {
-    this.openLink();
+    this.#expectOpen();
     const client = this.openClient(options.clientId ?? DEFAULT_CLIENT_ID);
     const onClosed = (): void => {
       this.#queues.delete(queue);
@@ -290,17 +452,8 @@ export abstract class EmbeddedClient {
   records(topic: string, options: Decoding): Promise<DecodedMessage[]>;
   records(topic: string): Promise<ConsumedMessage[]>;
   async records(topic: string, options: MaybeDecoding = {}): Promise<DecodedMessage[]> {
-    rejectUnknown('records', options, ['decode']);
-    const convert = this.#converter(options);
-    return convert(await this.#readAll(topic));
-  }
-
-  async #readAll(topic: string): Promise<FetchedMessage[]> {
-    const { topics } = await this.client.metadata([topic]);
-    if (topics.every(({ partitions }) => partitions.length === 0)) return [];
-    const reader = this.openLink().reader({ isolation: 'read_committed' });
-    await reader.open(topic, { kind: 'earliest' });
-    return (await readToEnd(reader)).sort((a, b) => a.partition - b.partition);
+    const { decode } = readOptions('records', options, { decode: booleanOf });
+    return this.#convert(await readTopic(this.#openLink(), topic), decode);
   }
 
   /** Like `records`, but waits for at least `count` messages. On timeout, the error has the actual count. */
@@ -312,24 +465,22 @@ export abstract class EmbeddedClient {
     options: number | (WaitOptions & MaybeDecoding) = {},
   ): Promise<DecodedMessage[]> {
     const given = typeof options === 'object' ? options : { timeout: options };
-    rejectUnknown('waitForRecords', given, [...WAIT_OPTIONS, 'decode']);
-    const { decode = false, ...wait } = given;
-    const convert = this.#converter({ decode });
+    const { decode, ...wait } = readOptions('waitForRecords', given, { ...WAIT_OPTIONS, decode: booleanOf });
     const wanted = amountOf('count', count);
 
     const messages = await this.waitFor(async () => {
-      const found = await this.#readAll(topic);
+      const found = await readTopic(this.#openLink(), topic);
       if (found.length >= wanted) return found;
       throw new Error(
         [`${topic} has ${found.length} of ${count} messages`, ...hintsFrom(this.clients(), topic)].join('\n'),
       );
     }, wait);
-    return convert(messages);
+    return this.#convert(messages, decode);
   }
 
   /** The committed offsets of a group. Empty if the group does not exist. */
   committedOffsets(groupId: string): Promise<CommittedOffset[]> {
-    return committedOffsets(this.openLink(), groupId);
+    return committedOffsets(this.#openLink(), groupId);
   }
 
   /**
@@ -341,17 +492,14 @@ export abstract class EmbeddedClient {
   waitForConsumerGroup(groupId: string, options?: number | WaitOptions): Promise<CommittedOffset[]> {
     return this.waitFor(async () => {
       const { checkCaughtUp } = await import('./caught-up.ts');
-      await checkCaughtUp(this.openLink(), this.wallClock, groupId);
+      await checkCaughtUp(this.#openLink(), this.#parts.wallClock, groupId);
       return this.committedOffsets(groupId);
     }, options);
   }
 
   /** Waits until a queue has no waiting, active or delayed messages, and resolves to its counts. */
   waitForQueue(name: string, options?: number | WaitOptions): Promise<JobCounts> {
-    return this.waitFor(async () => {
-      const cluster = this.openLink().cluster.createChild({ clock: this.wallClock });
-      return checkDrained(cluster, name).finally(() => cluster.close());
-    }, options);
+    return this.waitFor(() => this.#inRealTime((cluster) => checkDrained(cluster, name)), options);
   }
 
   /**
@@ -362,13 +510,7 @@ export abstract class EmbeddedClient {
     groupId: string,
     from: { readonly topic?: string; readonly partition?: number; readonly offset?: Long } = {},
   ): Promise<void> {
-    rejectUnknown('redeliver', from, ['topic', 'partition', 'offset']);
-    const { offset, partition, ...rest } = from;
-    const start = {
-      ...rest,
-      ...(partition !== undefined && { partition: integerOf('partition', partition) }),
-      ...(offset !== undefined && { offset: integerOf('offset', offset) }),
-    };
+    const start = readOptions('redeliver', from, REDELIVER_OPTIONS);
     return this.#runScenario(({ redeliver }, cluster) => redeliver(cluster, this.faults, groupId, start));
   }
 
@@ -377,8 +519,7 @@ export abstract class EmbeddedClient {
    * The members of a streams or share group are expired instead.
    */
   async rebalance(groupId: string, options: Pick<WaitOptions, 'timeout'> = {}): Promise<void> {
-    rejectUnknown('rebalance', options, ['timeout']);
-    const timeout = amountOf('timeout', options.timeout ?? REBALANCE_TIMEOUT_MS);
+    const { timeout = REBALANCE_TIMEOUT_MS } = readOptions('rebalance', options, { timeout: amountOf });
     return this.#runScenario(({ rebalance }, cluster) => rebalance(cluster, groupId, timeout));
   }
 
@@ -394,16 +535,20 @@ export abstract class EmbeddedClient {
 
   async #runScenario(run: (scenarios: typeof Scenarios, cluster: Cluster) => Promise<void>): Promise<void> {
     const scenarios = await import('./faults/scenarios.ts');
-    const cluster = this.openLink().cluster.createChild({ clock: this.wallClock });
-    return run(scenarios, cluster).finally(() => cluster.close());
+    return this.#inRealTime((cluster) => run(scenarios, cluster));
+  }
+
+  /** Runs `work` with a client whose timeouts are not affected by `clock.advance`. */
+  #inRealTime<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
+    const cluster = this.#openLink().cluster.createChild({ clock: this.#parts.wallClock });
+    return work(cluster).finally(() => cluster.close());
   }
 
   /** The likely mistakes in the connected applications. With `cleared`, also those that ended since the last reset. */
   async findings(options: { readonly cleared?: boolean } = {}): Promise<ApplicationFinding[]> {
-    rejectUnknown('findings', options, ['cleared']);
-    this.openLink();
-    const current = await Promise.all(this.runningBrokers().map(({ diagnostics }) => diagnostics.findings()));
-    return this.#runnable(options.cleared === true ? this.diagnostics.findings.all() : mergeFindings(current.flat()));
+    const { cleared = false } = readOptions('findings', options, { cleared: booleanOf });
+    this.#expectOpen();
+    return this.#findings.list(cleared);
   }
 
   /**
@@ -414,80 +559,41 @@ export abstract class EmbeddedClient {
   async assertNoFindings(
     options: { readonly ignore?: readonly FindingCode[]; readonly strict?: boolean } = {},
   ): Promise<void> {
-    rejectUnknown('assertNoFindings', options, ['ignore', 'strict']);
-    const { ignore = [], strict = false } = options;
-    checkCodes(ignore);
-    const counts = ({ status, code }: Detection): boolean =>
-      (strict || status === 'warning') && !ignore.includes(code) && !isOrdinary(code);
-    const unresolved = async () =>
-      (await this.#suspicions()).filter((each) => FINAL_CODES.has(each.code) && counts(each));
-    const recorded = (await this.findings({ cleared: true })).filter(counts);
-    const final = (await unresolved()).length === 0 ? [] : await sleep(this.wallClock, IN_FLIGHT_MS).then(unresolved);
-    const mistakes = mergeFindings([...final, ...recorded]);
-    if (mistakes.length > 0) {
-      throw new Error(['the broker has found mistakes in the application', ...listFindings(mistakes, 20)].join('\n'));
-    }
-  }
-
-  async #suspicions(): Promise<Detection[]> {
-    const found = await Promise.all(this.runningBrokers().map(({ diagnostics }) => diagnostics.suspicions()));
-    // If the group or its records have been deleted, a finding stands as it is.
-    const examined = found.flat().map((finding) => this.#withRecords(finding).catch(() => finding));
-    return this.#runnable(mergeFindings(await Promise.all(examined)));
-  }
-
-  async #withRecords(finding: Detection): Promise<Detection> {
-    for (const stop of finding.stops ?? []) {
-      const malformed = malformedRecord(finding, stop, await this.consume(stop.topic, rangeAround(stop)));
-      if (malformed !== undefined) return withMalformedRecord(finding, stop, malformed);
-    }
-    return finding;
-  }
-
-  #runnable<F extends Detection>(findings: readonly F[]): F[] {
-    const invocation = { env: process.env, address: this.addresses[0] };
-    return findings.map((each) => withRunnableCommands(each, invocation));
+    const readers = { ignore: codesOf, strict: booleanOf };
+    const { ignore = [], strict = false } = readOptions('assertNoFindings', options, readers);
+    this.#expectOpen();
+    return this.#findings.assertNone(ignore, strict);
   }
 
   /** The clients that are connected, or were within the last minute. */
   clients(): ConnectedClient[] {
-    return mergeClients(this.runningBrokers().flatMap(({ diagnostics }) => diagnostics.clients()));
+    return mergeClients(this.#healthyBrokers().flatMap(({ diagnostics }) => diagnostics.clients()));
   }
 
   /** The latest requests since the last reset, up to 10,000, oldest first. The built-in client's are left out. */
   trace(filter: TraceFilter = {}): readonly TracedRequest[] {
-    rejectUnknown('trace', filter, TRACE_OPTIONS);
-    return this.diagnostics.trace.read(filter).requests;
-  }
-
-  /** Adds the findings to the error of a wait that has timed out. */
-  async #explain(failure: unknown): Promise<void> {
-    const explaining = this.#suspicions().then(
-      (found) => appendLines(failure, listFindings(found)),
-      // The wait's own error matters more.
-      () => {},
-    );
-    await waitAtMost(this.wallClock, EXPLAIN_TIMEOUT_MS, explaining);
+    return this.#parts.diagnostics.trace.read(readOptions('trace', filter, TRACE_OPTIONS)).requests;
   }
 
   /** Creates a topic. Rejects with errors such as TOPIC_ALREADY_EXISTS or INVALID_CONFIG. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
-    checkTopicOptions('createTopic', options, this.#release);
-    const [created] = await this.openLink().createTopics([{ name, ...options }]);
+    const [created] = await this.#openLink().createTopics([
+      newTopic('createTopic', name, options, this.#parts.release),
+    ]);
     throwIfFailed(created!, `CreateTopics for ${name}`);
   }
 
   /** Deletes a topic. Rejects with INVALID_REQUEST for a system topic, such as `_schemas`. */
   async deleteTopic(name: string): Promise<void> {
     this.#systemTopics.refuse(name, 'deleting it');
-    const link = this.openLink();
+    const link = this.#openLink();
     const [deleted] = await withRetriesDeleted(link.cluster, () => link.deleteTopics([name]));
     throwIfFailed(deleted!, `DeleteTopics for ${name}`);
   }
 
   /** Returns a topic's metadata. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
   getTopicMetadata(name: string): Promise<TopicMetadata> {
-    return this.openLink().topicMetadata(name, { allowAutoTopicCreation: false });
+    return this.#openLink().topicMetadata(name, { allowAutoTopicCreation: false });
   }
 
   /** The names of all topics except system topics. */
@@ -503,70 +609,8 @@ export abstract class EmbeddedClient {
    */
   async waitFor<T>(callback: () => T | Promise<T>, options: number | WaitOptions = {}): Promise<T> {
     const given = typeof options === 'object' ? options : { timeout: options };
-    rejectUnknown('waitFor', given, WAIT_OPTIONS);
-    const timeout = amountOf('timeout', given.timeout ?? this.waitTimeoutMs);
-    const interval = amountOf('interval', given.interval ?? WAIT_INTERVAL_MS);
-
-    let changed = new Signal();
-    const stopWatching = this.onChange(() => changed.raise());
-
-    const late = new Signal();
-    const timers = [this.wallClock.after(timeout, late.raise)];
-    const unfinished = new Error(`the callback did not finish within ${timeout} ms: ${callback}`);
-    let failure: unknown = Object.assign(unfinished, { code: 'NOT_CHECKED' });
-    const isOver = late.raised.then(() => {
-      throw failure;
-    });
-
-    try {
-      for (;;) {
-        // Create the signal first, so that a change during the callback triggers another call.
-        changed = new Signal();
-        const outcome = await Promise.race([outcomeOf(callback), isOver]);
-        if ('value' in outcome && outcome.value !== false) return outcome.value;
-
-        // This call throws if the broker or cluster has been closed in the meantime.
-        this.openLink();
-        failure =
-          'failure' in outcome
-            ? outcome.failure
-            : new Error(`the callback still returned false after ${timeout} ms: ${callback}`);
-
-        timers[1] = this.wallClock.after(interval, changed.raise);
-        await Promise.race([changed.raised, isOver]);
-        timers[1].cancel();
-
-        // Run the callback at most once per event loop iteration.
-        await Promise.race([nextIteration(this.wallClock), isOver]);
-      }
-    } catch (thrown) {
-      if (thrown === failure) await this.#explain(thrown);
-      throw thrown;
-    } finally {
-      for (const timer of timers) timer.cancel();
-      stopWatching();
-    }
-  }
-}
-
-/** @param maxWaitMs how long to wait for the first message */
-async function readToEnd(reader: PartitionReader, maxMessages = Infinity, maxWaitMs = 0): Promise<FetchedMessage[]> {
-  const found: FetchedMessage[] = [];
-  while (found.length < maxMessages) {
-    const page = await reader.read({
-      maxMessages: maxMessages - found.length,
-      maxWaitMs: found.length > 0 ? 0 : maxWaitMs,
-    });
-    for (const message of page) found.push(message);
-    if (page.length === 0 || reader.isAtEnd) break;
-  }
-  return found;
-}
-
-async function outcomeOf<T>(callback: () => T | Promise<T>): Promise<{ value: T } | { failure: unknown }> {
-  try {
-    return { value: await callback() };
-  } catch (failure) {
-    return { failure };
+    const wait = { timeout: this.waitTimeoutMs, ...readOptions('waitFor', given, WAIT_OPTIONS) };
+    const explain = (failure: unknown): Promise<void> => this.#findings.explain(failure);
+    return waitFor({ ...this.#parts, expectOpen: this.#expectOpen, explain }, callback, wait);
   }
 }

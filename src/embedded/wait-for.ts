@@ -1,0 +1,81 @@
+import { nextIteration } from '../common/async/sleep.ts';
+import type { Clock } from '../common/platform/clock.ts';
+import { Signal } from './signal.ts';
+
+const INTERVAL_MS = 50;
+
+/**
+ * The same options as vitest's `vi.waitFor`.
+ * @example await broker.waitForRecords('orders', 3, { timeout: 10_000 });
+ */
+export interface WaitOptions {
+  /** In milliseconds. Default: `waitTimeoutMs`, which is initially 4,000. */
+  readonly timeout?: number;
+  /** Milliseconds between checks. Each change of the broker's state also causes one. Default: 50. */
+  readonly interval?: number;
+}
+
+interface Watched {
+  readonly wallClock: Clock;
+  /** The callbacks that are invoked whenever a broker's state changes. */
+  readonly watchers: Set<() => void>;
+  /** Throws if the brokers have been closed. */
+  expectOpen(): void;
+  /** Adds to the error of a wait that has timed out. */
+  explain?(failure: unknown): Promise<void>;
+}
+
+/** See `EmbeddedTarget.waitFor`. */
+export async function waitFor<T>(
+  { wallClock, watchers, expectOpen, explain }: Watched,
+  callback: () => T | Promise<T>,
+  { timeout, interval = INTERVAL_MS }: WaitOptions & { readonly timeout: number },
+): Promise<T> {
+  let changed = new Signal();
+  const watcher = (): void => changed.raise();
+  watchers.add(watcher);
+
+  const late = new Signal();
+  const timers = [wallClock.after(timeout, late.raise)];
+  const unfinished = new Error(`the callback did not finish within ${timeout} ms: ${callback}`);
+  let failure: unknown = Object.assign(unfinished, { code: 'NOT_CHECKED' });
+  const isOver = late.raised.then(() => {
+    throw failure;
+  });
+
+  try {
+    for (;;) {
+      // Create the signal first, so that a change during the callback triggers another call.
+      changed = new Signal();
+      const outcome = await Promise.race([outcomeOf(callback), isOver]);
+      if ('value' in outcome && outcome.value !== false) return outcome.value;
+
+      expectOpen();
+      failure =
+        'failure' in outcome
+          ? outcome.failure
+          : new Error(`the callback still returned false after ${timeout} ms: ${callback}`);
+
+      timers[1] = wallClock.after(interval, changed.raise);
+      await Promise.race([changed.raised, isOver]);
+      timers[1].cancel();
+
+      // Run the callback at most once per event loop iteration.
+      await Promise.race([nextIteration(wallClock), isOver]);
+    }
+  } catch (thrown) {
+    if (thrown === failure) await explain?.(thrown);
+    throw thrown;
+  } finally {
+    for (const timer of timers) timer.cancel();
+    watchers.delete(watcher);
+  }
+}
+
+async function outcomeOf<T>(callback: () => T | Promise<T>): Promise<{ value: T } | { failure: unknown }> {
+  try {
+    return { value: await callback() };
+  } catch (failure) {
+    return { failure };
+  }
+}
