@@ -19,7 +19,7 @@ export const SLOW_FILES = [
   'test/broker/log/corrupt-headers.test.ts',
   'test/broker/log/decompression.test.ts',
   'test/broker/log/interrupted-operations.test.ts',
-  'test/broker/log/long-aborted-lists.test.ts',
+  'test/broker/log/aborted-order.test.ts',
   'test/broker/raft/simulation/*.test.ts',
   'test/broker/scheduler/floods.test.ts',
   'test/broker/scheduler/memory.test.ts',

@@ -16,7 +16,7 @@ import { startService } from '../../harness/service.ts';
 import { suiteOptions, useBroker } from '../../harness/suite.ts';
 import { HANG_MS } from '../../harness/wait.ts';
 import { programs } from './programs.ts';
-import { type Processes, readByAll, scenarios } from './scenarios.ts';
+import { type Processes, readByAll, readOverlapping, scenarios } from './scenarios.ts';
 
 // The clients spend most of their time waiting, but two CPU cores still cannot run them all at once.
 vi.setConfig({ maxConcurrency: 3, testTimeout: HANG_MS });
@@ -47,6 +47,8 @@ describe.concurrent.each(chosen)('%s', (name) => {
 });
 
 test('every client reads what every client has written', () => readByAll(clients, topic));
+
+test('every client drops the aborted records of overlapping transactions', () => readOverlapping(clients, topic));
 
 async function topic(): Promise<string> {
   const name = fresh('transactions');

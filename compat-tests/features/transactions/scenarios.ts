@@ -107,6 +107,40 @@ export async function readByAll(clients: Map<string, Processes>, topic: NewTopic
   }
 }
 
+/** Checks that each client drops the aborted records of transactions that overlap in a partition. */
+export async function readOverlapping(clients: Map<string, Processes>, topic: NewTopic) {
+  const name = await topic();
+  const writer = [...clients.values()].at(-1)!.one;
+  const producers = ['p', 'q', 'r', 's'];
+  for (const producer of producers) await writer.ask(`init ${producer} ${name}-${producer}`);
+
+  // Each step is a producer that sends, commits (+) or aborts (-). Aborts nest, cross, and surround commits.
+  const steps = 'p q q- p- p q q p p- q- p q r s s- r+ r q- s r- s+ q p- q+ p r p+ p s r- s- p-'.split(' ');
+  const sent: { prefix: string; transaction: { isCommitted: boolean } }[] = [];
+  const open = new Map<string, { isCommitted: boolean }>();
+  for (const [producer, outcome] of steps.map((step) => [step[0]!, step[1]] as const)) {
+    if (!open.has(producer)) await writer.ask(`begin ${producer}`);
+    const transaction = open.get(producer) ?? { isCommitted: false };
+    open.set(producer, transaction);
+    if (outcome === undefined) {
+      const prefix = `${producer}${sent.length}-`;
+      sent.push({ prefix, transaction });
+      await writer.ask(`send ${producer} ${name} ${prefix} 2`);
+    } else {
+      transaction.isCommitted = outcome === '+';
+      await writer.ask(`${transaction.isCommitted ? 'commit' : 'abort'} ${producer}`);
+      open.delete(producer);
+    }
+  }
+  await end(writer, name);
+
+  const committed = sent.filter(({ transaction }) => transaction.isCommitted);
+  const wanted = inPartitions(committed.flatMap(({ prefix }) => values(prefix, 2)));
+  for (const [client, { one }] of clients) {
+    assert.deepEqual(byPartition(await one.ask(`read ${name} committed`)), wanted, `what ${client} reads`);
+  }
+}
+
 async function transaction(
   client: Service,
   topic: string,

@@ -1,17 +1,11 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { BATCH_HEADER_BYTES, MAGIC, PRODUCER_ID } from '../../../protocol/records/layout.ts';
-import { copyOf } from '../../../protocol/wire/copy.ts';
-import { readInt64 } from '../../../protocol/wire/integers.ts';
+import { BATCH_HEADER_BYTES, COUNT, MAGIC, PRODUCER_ID } from '../../../protocol/records/layout.ts';
+import { readInt32, readInt64 } from '../../../protocol/wire/integers.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
 import type { FetchData, ReadLimits } from './fetch-data.ts';
-import { baseOffsetAt, checkedSizeAt, cutBatches } from './segments/batch-walk.ts';
+import { checkedSizeAt, lastOffsetAt } from './segments/batch-walk.ts';
 import type { AbortedCollector, AbortedTransaction, WithinBudget } from './segments/transaction-index.ts';
-
-/** A list of up to this many transactions is the same as Kafka's. */
-const MAX_COMPLETE = 500;
-/** A read with a longer list ends after this many bytes, or after its first batch. Clients ask for as much by default. */
-export const LONG_READ_BYTES = 1024 ** 2;
 
 type AbortedList = NonNullable<FetchData['abortedTransactions']>;
 type Batches = Pick<FetchData, 'records' | 'sizeInBytes' | 'nextOffset'>;
@@ -19,8 +13,9 @@ type Batches = Pick<FetchData, 'records' | 'sizeInBytes' | 'nextOffset'>;
 type Collect = (from: number, to: number, into: AbortedCollector) => Promise<void>;
 
 /**
- * Finds the aborted transactions that come with the records of a `read_committed` read. A list has at most
- * `MAX_COMPLETE` entries, or one per batch of at most `LONG_READ_BYTES`, whatever the log contains.
+ * Finds the aborted transactions that come with the records of a `read_committed` read, in reading order: the order in
+ * which a reader meets each one's first record or marker. kafkajs does not sort the list, and activates at most one
+ * entry per record, so any other order makes it deliver aborted records.
  */
 export class AbortedSearch {
   readonly #from: number;
@@ -38,58 +33,49 @@ export class AbortedSearch {
       });
   }
 
-  /** Returns Kafka's list for a read that ends at `to`, or undefined if it is too long. */
-  async completeList(to: number): Promise<AbortedList | undefined> {
+  /**
+   * Returns the list for a read that ends at `to`, or undefined if it has several producers. The transactions of one
+   * producer cannot overlap, so their order is known without the records.
+   */
+  async listOfOneProducer(to: number): Promise<AbortedList | undefined> {
     const found: AbortedTransaction[] = [];
+    const hasOneProducer = (): boolean => found[0]?.producerId === found.at(-1)?.producerId;
     await this.#collect(this.#from, to, {
       withinBudget: this.#withinBudget,
-      add: (index, entry) => found.push(index.at(entry)) <= MAX_COMPLETE,
-    });
-    return found.length > MAX_COMPLETE ? undefined : inMarkerOrder(found);
-  }
-
-  /** Adds the list to `read`. If that ends the read early, the result has a copy of the remaining records. */
-  async withList(read: Batches): Promise<FetchData> {
-    const complete = read.sizeInBytes === 0 ? [] : await this.completeList(read.nextOffset);
-    if (complete !== undefined) return { ...read, abortedTransactions: complete };
-    const head = read.sizeInBytes > LONG_READ_BYTES ? this.#headOf(read) : read;
-    const firstBatches = await this.#withinBudget(() => firstBatchesOf(head.records));
-    const found: AbortedTransaction[] = [];
-    await this.#collect(this.#from, head.nextOffset, {
-      withinBudget: this.#withinBudget,
       add: (index, entry) => {
-        if (firstBatches.has(integerKey(index.producerIdAt(entry)))) found.push(index.at(entry));
-        return firstBatches.size > 0;
+        if (hasOneProducer()) found.push(index.at(entry));
+        return hasOneProducer();
       },
     });
-    return {
-      ...head,
-      abortedTransactions: await this.#withinBudget(() => neededBy(firstBatches, inMarkerOrder(found))),
-    };
+    return hasOneProducer() ? inMarkerOrder(found) : undefined;
   }
 
-  #headOf(read: Batches): Batches {
-    const firstBytes = checkedSizeAt(read.records[0]!, 0);
-    if (firstBytes === read.sizeInBytes) return read;
-    const bytes = Buffer.concat(read.records, Math.max(LONG_READ_BYTES, firstBytes));
-    const { end, nextOffset } = cutBatches(bytes, this.#from, read.nextOffset, LONG_READ_BYTES, true);
-    return { records: [copyOf(bytes, 0, end)], sizeInBytes: end, nextOffset };
+  async withList(read: Batches): Promise<FetchData> {
+    const list = read.sizeInBytes === 0 ? [] : await this.listOfOneProducer(read.nextOffset);
+    return { ...read, abortedTransactions: list ?? (await this.#listFor(read)) };
+  }
+
+  /**
+   * Any number of transactions can span a read without having a batch in it. They are left out, because readers start
+   * afresh with each read. So the list has at most one entry per batch.
+   */
+  async #listFor({ records, nextOffset }: Batches): Promise<AbortedList> {
+    const producers = await this.#withinBudget(() => new Set(producerBatches(records).map(({ producer }) => producer)));
+    const found: AbortedTransaction[] = [];
+    await this.#collect(this.#from, nextOffset, {
+      withinBudget: this.#withinBudget,
+      add: (index, entry) => {
+        if (producers.has(integerKey(index.producerIdAt(entry)))) found.push(index.at(entry));
+        return producers.size > 0;
+      },
+    });
+    return this.#withinBudget(() => inReadingOrder(inMarkerOrder(found), records));
   }
 }
 
 /** The error of a read whose client has disconnected. */
 export function abandoned(): KafkaError {
   return new KafkaError('NETWORK_EXCEPTION', 'the client disconnected during the read');
-}
-
-/** Returns the list for `head`, the first batches of a read that had `list`. */
-export function listForHead(list: AbortedList, { records, nextOffset }: Batches): AbortedList {
-  if (records.length === 0) return [];
-  if (list.length <= MAX_COMPLETE) return list;
-  return neededBy(
-    firstBatchesOf(records),
-    list.filter(({ firstOffset }) => firstOffset < nextOffset),
-  );
 }
 
 function inMarkerOrder(found: AbortedTransaction[]): AbortedList {
@@ -99,33 +85,24 @@ function inMarkerOrder(found: AbortedTransaction[]): AbortedList {
     .map(({ producerId, firstOffset }) => ({ producerId, firstOffset }));
 }
 
-/**
- * Any number of transactions can span a read without having a batch in it. A long list therefore keeps only the
- * producers of the returned batches. Readers need no others, because they start afresh with each read. Markers count as
- * batches, since librdkafka expects an entry for each abort marker. kafkajs does not sort the list, and takes at most
- * one entry per record, so the entries are in the order in which it needs them.
- */
-function neededBy(firstBatches: Map<IntegerKey, number>, list: AbortedList): AbortedList {
-  return list
-    .map((entry) => ({
-      entry,
-      at: Math.max(entry.firstOffset, firstBatches.get(integerKey(entry.producerId)) ?? Infinity),
-    }))
-    .filter(({ at }) => at < Infinity)
-    .sort((a, b) => a.at - b.at)
-    .map(({ entry }) => entry);
+/** Markers count as batches of their transaction, because librdkafka expects an entry for each abort marker. */
+function inReadingOrder(list: AbortedList, records: readonly Buffer[]): AbortedList {
+  const unmet = Map.groupBy(list.toReversed(), ({ producerId }) => integerKey(producerId));
+  const met: AbortedList = [];
+  for (const { producer, lastOffset } of producerBatches(records)) {
+    const own = unmet.get(producer) ?? [];
+    while (own.length > 0 && own.at(-1)!.firstOffset <= lastOffset) met.push(own.pop()!);
+  }
+  return met;
 }
 
-/** Returns the offset of each producer's first batch. */
-function firstBatchesOf(records: readonly Buffer[]): Map<IntegerKey, number> {
-  const offsets = new Map<IntegerKey, number>();
+/** Yields the batches that have a producer ID, except those that compaction has emptied. */
+function* producerBatches(records: readonly Buffer[]): Generator<{ producer: IntegerKey; lastOffset: number }> {
   for (const buffer of records) {
     for (let at = 0; at + BATCH_HEADER_BYTES <= buffer.length; at += checkedSizeAt(buffer, at)) {
       const producerId = buffer[at + MAGIC]! < 2 ? -1 : readInt64(buffer, at + PRODUCER_ID);
-      if (producerId === -1) continue;
-      const key = integerKey(producerId);
-      if (!offsets.has(key)) offsets.set(key, baseOffsetAt(buffer, at));
+      if (producerId === -1 || readInt32(buffer, at + COUNT) === 0) continue;
+      yield { producer: integerKey(producerId), lastOffset: lastOffsetAt(buffer, at) };
     }
   }
-  return offsets;
 }

@@ -7,7 +7,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor, Requester } from '../../common/platform/workers/executor.ts';
 import { type Decompression, isCheapToWalk, runInWorker, tryOnEventLoop } from '../../common/records/decompression.ts';
-import { AbortedSearch, LONG_READ_BYTES } from './aborted-list.ts';
+import { AbortedSearch } from './aborted-list.ts';
 import { type Comparison, hasSameBytes, sameRecords } from './admission/same-records.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
@@ -216,6 +216,12 @@ export class LogReader {
     if (found === undefined || contradictsCheckpoint(found.first, this.#epochOf)) return undefined;
     const { position, sizeInBytes, baseOffset, nextOffset } = found;
     if (baseOffset !== from) await this.#verifySearch(segment, from);
+    const isCommittedRead = limits.isolation === 'lastStable';
+    const abortedTransactions = isCommittedRead
+      ? await this.#abortedSearch(from, limits).listOfOneProducer(nextOffset)
+      : null;
+    // The aborted transactions of several producers can be ordered only once the records are in memory.
+    if (abortedTransactions === undefined) return undefined;
     // The read into memory that follows finds out which batch is corrupt.
     if (limits.verifies === true && !(await this.#orFail(this.#regions.isIntact(segment, found)))) return undefined;
     const region: FileRegion = {
@@ -230,23 +236,15 @@ export class LogReader {
       },
       sendTo: (socket, at, bytes) => (this.#log.isReadable ? segment.send(socket, position + at, bytes) : 0),
     };
-    if (limits.isolation !== 'lastStable') {
-      return { records: [], region, sizeInBytes, nextOffset, abortedTransactions: null };
-    }
-    const abortedTransactions = await this.#abortedSearch(from, limits).completeList(nextOffset);
-    if (abortedTransactions !== undefined) return { records: [], region, sizeInBytes, nextOffset, abortedTransactions };
-    // A long list can be shortened only if the records are read. The limits are known to allow the first batch.
-    const maxBytes = Math.min(sizeInBytes, LONG_READ_BYTES, limits.maxBytes);
-    return this.read(from, { ...limits, maxBytes, minOneMessage: true, mayStayInFile: false });
+    return { records: [], region, sizeInBytes, nextOffset, abortedTransactions };
   }
 
   async #withAborted(read: TailRead, from: number, limits: ReadLimits): Promise<FetchData> {
-    let data: FetchData | undefined;
     try {
-      data = await this.#abortedSearch(from, limits).withList(read);
-      return data;
-    } finally {
-      if (data?.records !== read.records) for (const unused of read.records) this.#log.tail.buffers.release(unused);
+      return await this.#abortedSearch(from, limits).withList(read);
+    } catch (error) {
+      for (const unused of read.records) this.#log.tail.buffers.release(unused);
+      throw error;
     }
   }
 

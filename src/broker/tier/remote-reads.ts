@@ -2,7 +2,6 @@ import { FairPool } from '../../common/collections/fair-pool.ts';
 import { fitted } from '../../common/collections/kept-copy.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { listForHead } from '../log/aborted-list.ts';
 import { ABORTED_HEAP_BYTES, abortedCount } from '../log/fetch-data.ts';
 import type { FetchData, ReadLimits } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
@@ -197,5 +196,7 @@ function cut(data: FetchData, from: number, { maxBytes, minOneMessage }: ReadLim
   if (bytes === undefined || bytes.length <= maxBytes) return data;
   const { end, nextOffset } = cutBatches(bytes, from, data.nextOffset, maxBytes, minOneMessage);
   const head = { records: end === 0 ? [] : [fitted(bytes.subarray(0, end))], sizeInBytes: end, nextOffset };
-  return { ...head, abortedTransactions: data.abortedTransactions && listForHead(data.abortedTransactions, head) };
+  // The list stays in reading order: the entries that the head needs come first, and readers ignore the others.
+  const abortedTransactions = data.abortedTransactions?.filter(({ firstOffset }) => end > 0 && firstOffset < nextOffset);
+  return { ...head, abortedTransactions: abortedTransactions ?? null };
 }

@@ -24,6 +24,8 @@ async function filledLog(random: Random, options: Partial<LogOptions> = {}) {
   const open = fs.open.bind(fs);
   fs.open = async (...file) => Object.assign(await open(...file), { isSendable: true });
   const sequences = [0, 0];
+  const firstOffsets = new Map<number, number>();
+  const aborts: { producerId: number; firstOffset: number; lastOffset: number }[] = [];
   while (bench.log.sizeInBytes < 0.9 * SEGMENT_BYTES) {
     const values = Array.from({ length: 1 + Math.floor(random.float() * 3) }, () =>
       'v'.repeat(random.float() < 0.5 ? random.float() * 300 : random.float() * 40_000),
@@ -35,16 +37,21 @@ async function filledLog(random: Random, options: Partial<LogOptions> = {}) {
     }
     const sequence = sequences[producerId]!;
     sequences[producerId] = sequence + values.length;
+    const firstOffset = firstOffsets.get(producerId) ?? bench.log.logEndOffset;
+    firstOffsets.set(producerId, firstOffset);
     await append(bench.log, produced(producerId, sequence, values, { isTransactional: true }));
     if (random.float() < 0.3) {
-      await append(bench.log, marker(random.float() < 0.5 ? 'abort' : 'commit', producerId), 'coordinator');
+      const type = random.float() < 0.5 ? 'abort' : 'commit';
+      const { lastOffset } = await append(bench.log, marker(type, producerId), 'coordinator');
+      if (type === 'abort') aborts.push({ producerId, firstOffset, lastOffset });
+      firstOffsets.delete(producerId);
     }
   }
   await bench.log.close();
   const log = await bench.reopen({ wasCleanlyClosed: true, ...options });
   // Read once, so that the segment file is already open.
   await log.read(0, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
-  return { ...bench, log };
+  return { ...bench, log, aborts };
 }
 
 /** Returns the bytes that a client would receive for the file region if `sendfile` were not used. */
@@ -63,7 +70,7 @@ describe('file region reads', () => {
     'return complete batches, starting at the requested offset and staying within the size and offset limits (seed %i)',
     async (seed) => {
       const random = seededRandom(seed);
-      const { log } = await filledLog(random);
+      const { log, aborts } = await filledLog(random);
       const stored = await storedBatches(log);
       const isolations: Isolation[] = ['logEnd', 'highWatermark', 'lastStable'];
       let regions = 0;
@@ -79,7 +86,11 @@ describe('file region reads', () => {
         const firstBytes = stored.find(({ lastOffset }) => lastOffset >= from)!.bytes.length;
         const wanted = wantedOf(stored, from, bound, maxBytes < 128 * 1024 ? maxBytes : Math.max(maxBytes, firstBytes));
         if (response.region === undefined) {
-          expect(wanted.length).toBeLessThan(128 * 1024);
+          // Ordering the aborted transactions of several producers needs the records.
+          const to = [...batches(wanted)].at(-1)?.nextOffset ?? from;
+          const overlapping = aborts.filter(({ firstOffset, lastOffset }) => firstOffset < to && lastOffset >= from);
+          const hasSeveral = isolation === 'lastStable' && new Set(overlapping.map((each) => each.producerId)).size > 1;
+          if (!hasSeveral) expect(wanted.length).toBeLessThan(128 * 1024);
           continue;
         }
         regions++;

@@ -13,8 +13,11 @@ import { Replicas } from './replicas.ts';
 
 const OPEN = 100;
 
-/** Fetches one record that `OPEN` aborted transactions span, `repeats` times in one request. */
-async function fetchSpanned(
+const MARKER_BYTES = marker('abort', 0).length;
+const READ_BYTES = OPEN * MARKER_BYTES;
+
+/** Fetches the markers of `OPEN` aborted transactions, `repeats` times in one request. */
+async function fetchMarkers(
   repeats: number,
   maxBytes: number,
   memoryBytes = 1024 ** 3,
@@ -23,14 +26,13 @@ async function fetchSpanned(
   const replicas = await Replicas.open(1);
   const { leader } = replicas;
   for (let id = 0; id < OPEN; id++) await leader.append(produced(id, 0, ['v'], { isTransactional: true }), 'client');
-  await replicas.append('plain');
   for (let id = 0; id < OPEN; id++) await leader.append(marker('abort', id), 'coordinator');
   const wanted = Array.from({ length: repeats }, () => ({
     topic: 'orders',
     topicId: TOPIC_ID,
     partition: 0,
     fetchOffset: OPEN,
-    maxBytes: 100,
+    maxBytes: READ_BYTES,
     currentLeaderEpoch: -1,
     lastFetchedEpoch: -1,
     logStartOffset: 0,
@@ -73,8 +75,7 @@ async function fetchSpanned(
   const lengths = (reads ?? []).map(({ data }) => data.abortedTransactions?.length);
   const sizes = (reads ?? []).map(({ recordsBytes }) => recordsBytes);
   // Records never come without their list.
-  const expected = isolation === 'lastStable' ? OPEN : undefined;
-  expect(lengths.filter((length, at) => sizes[at]! > 0 && length !== expected)).toEqual([]);
+  if (isolation === 'lastStable') expect(lengths).toEqual(sizes.map((size) => size / MARKER_BYTES));
   return {
     reads,
     started,
@@ -87,20 +88,20 @@ async function fetchSpanned(
 
 describe('aborted transactions', () => {
   it('come with all records of an ordinary response, and only with records', async () => {
-    const { lengths, sizes } = await fetchSpanned(3, 200);
+    const { lengths, sizes } = await fetchMarkers(3, 2 * READ_BYTES + 50);
     expect(sizes.map((size) => size > 0)).toEqual([true, true, false]);
     expect(lengths).toEqual([OPEN, OPEN, 0]);
   });
 
   it('count toward the size of a response', async () => {
-    const { listed } = await fetchSpanned(300, 32_000);
-    expect(listed).toBeLessThanOrEqual(1000 + 32_000 / 16 + OPEN);
+    const { listed } = await fetchMarkers(300, 100 * READ_BYTES);
+    expect(listed * MARKER_BYTES + (listed - 1000 - OPEN) * 16).toBeLessThanOrEqual(100 * READ_BYTES);
   });
 
   it('count toward fetch memory', async () => {
-    const { listed, heldBytes } = await fetchSpanned(300, 1024 ** 2, 400_000);
-    expect(heldBytes).toBeGreaterThan(listed * 100);
-    expect(listed).toBeLessThanOrEqual(400_000 / 100 + OPEN);
+    const { listed, heldBytes } = await fetchMarkers(300, 1024 ** 2, 400_000);
+    expect(heldBytes).toBeGreaterThanOrEqual(listed * (MARKER_BYTES + 100));
+    expect(listed).toBeLessThanOrEqual(400_000 / (MARKER_BYTES + 100) + OPEN);
   });
 });
 
@@ -109,7 +110,7 @@ it.each([
   [101, 0],
 ])('a read_uncommitted fetch of %i partitions whose time is over reads %i', async (repeats, served) => {
   const options = { isolation: 'highWatermark', earlierParts: { hasRecords: true, fullAtMs: 0 } } as const;
-  const { sizes } = await fetchSpanned(repeats, 1024 ** 2, undefined, options);
+  const { sizes } = await fetchMarkers(repeats, 1024 ** 2, undefined, options);
   expect(sizes.filter((size) => size > 0)).toHaveLength(served);
 });
 
@@ -118,17 +119,17 @@ describe('searches for aborted transactions', () => {
     [50, 4],
     [5000, 1],
   ])('that take %i ms each fill a response after %i of them', async (readMs, served) => {
-    const { sizes } = await fetchSpanned(20, 1024 ** 2, undefined, { readMs });
+    const { sizes } = await fetchMarkers(20, 1024 ** 2, undefined, { readMs });
     expect(sizes.map((size) => size > 0)).toEqual(sizes.map((_, at) => at < served));
   });
 
   it('are not started once earlier parts of the request have used up the time', async () => {
     const earlierParts = { hasRecords: true, fullAtMs: 0 };
-    expect((await fetchSpanned(3, 1024 ** 2, undefined, { earlierParts })).sizes).toEqual([0, 0, 0]);
+    expect((await fetchMarkers(3, 1024 ** 2, undefined, { earlierParts })).sizes).toEqual([0, 0, 0]);
   });
 
   it('are not started after the client has disconnected', async () => {
-    expect(await fetchSpanned(20, 1024 ** 2, undefined, { goneAt: 3 })).toMatchObject({ reads: null, started: 3 });
+    expect(await fetchMarkers(20, 1024 ** 2, undefined, { goneAt: 3 })).toMatchObject({ reads: null, started: 3 });
   });
 
   it.each([
