@@ -3,7 +3,7 @@ import type { LibraryFamily } from './samsa/diagnostics.ts';
 
 const FAMILIES: readonly (readonly [softwareName: RegExp, family: LibraryFamily])[] = [
   [/^apache-kafka-java$/, 'java'],
-  [/rdkafka|^confluent-kafka/, 'librdkafka'],
+  [/rdkafka|^confluent-kafka|^ClickHouse$/, 'librdkafka'],
   [/^(kafka-python|aiokafka)/, 'python'],
   [/^sarama$/, 'sarama'],
   [/^samsa$/, 'samsa'],
@@ -18,8 +18,15 @@ const DEFAULT_CLIENT_IDS: readonly (readonly [clientId: RegExp, library: string,
   [/\(github\.com\/segmentio\/kafka-go\)$/, 'kafka-go', 'kafka-go'],
 ];
 
-/** The family of the library with this name in ApiVersions (KIP-511). */
-export function familyOf(softwareName: string): LibraryFamily {
+/** What a client has reported in ApiVersions (KIP-511). */
+export interface ClientSoftware {
+  readonly softwareName: string;
+  readonly softwareVersion: string;
+}
+
+export function familyOf({ softwareName, softwareVersion }: ClientSoftware): LibraryFamily {
+  // Applications can rename librdkafka, but its bindings also name it in the version, as in `2.16.0-rdkafka-2.16.0`.
+  if (softwareVersion.includes('rdkafka')) return 'librdkafka';
   return FAMILIES.find(([pattern]) => pattern.test(softwareName))?.[1] ?? 'other';
 }
 

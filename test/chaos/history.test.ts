@@ -25,7 +25,7 @@ function historyOf(events: readonly Event[]): History {
   const clock = new SystemClock();
   const history = new History(['invoices'], new Journal(clock), clock);
   const defaults = {
-    client: { connectionId: '1', clientId: 'billing', softwareName: 'unknown' },
+    client: { connectionId: '1', clientId: 'billing', softwareName: 'unknown', softwareVersion: 'unknown' },
     topics: [],
     partitions: [],
     groupId: null,
@@ -98,7 +98,7 @@ test.each([
 ] as const)(
   'only a stall that can be the hang of librdkafka names its remedy (%s, case %#)',
   (softwareName, requests, fault, isNamed) => {
-    const client = { connectionId: '1', clientId: 'billing', softwareName };
+    const client = { connectionId: '1', clientId: 'billing', softwareName, softwareVersion: '1' };
     const { traits } = historyOf(requests.map((each) => ({ ...each, client }) as Event));
     const invoices = inTopic('invoices', record('ada', 'tea'));
     const facts = { traits: new Set([...traits, fault]), stall: 'no progress' };

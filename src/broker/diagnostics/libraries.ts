@@ -22,7 +22,7 @@ export function libraryOf(
   clientId: string,
 ): Pick<Sender, 'library' | 'family'> {
   if (softwareName === 'unknown') return libraryOfClientId(clientId);
-  const family = familyOf(softwareName);
+  const family = familyOf({ softwareName, softwareVersion });
   // Wrappers append the version of librdkafka to their own.
   const version = softwareVersion.replace(/-rdkafka-.*/, '');
   return { library: `${family === 'java' ? 'Java' : softwareName} ${version}`.slice(0, 80), family };

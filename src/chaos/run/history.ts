@@ -1,3 +1,4 @@
+import { familyOf } from '../../../protocol/client-software.ts';
 import type { TracedRequest } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -357,14 +358,14 @@ function offsetKey(owner: string | null, partition: TopicPartition): string {
 function* traitsOf({ api, client, request, memberId, committed, error, outcome }: TracedRequest): Generator<Trait> {
   if (client.clientId.includes('-StreamThread-')) yield 'streams';
   if (api === 'TxnOffsetCommit' && memberId === null) yield 'no-generation';
-  if (api === 'TxnOffsetCommit' && /rdkafka|confluent-kafka/.test(client.softwareName)) yield 'librdkafka-transactions';
+  if (api === 'TxnOffsetCommit' && familyOf(client) === 'librdkafka') yield 'librdkafka-transactions';
   if (committed === false) yield 'aborts';
   if (api === 'ListOffsets' && /"timestamp":"?-1\b/.test(JSON.stringify(request))) yield 'lists-latest';
   if (api === 'EndTxn') yield 'transactions';
   if (api === 'ShareFetch') yield 'share-group';
   if (api === 'OffsetCommit') yield 'plain-commits';
   if (api !== 'Produce') return;
-  if (/java|rdkafka|confluent/.test(client.softwareName)) yield 'long-retries';
+  if (['java', 'librdkafka'].includes(familyOf(client))) yield 'long-retries';
   if (request !== null && Reflect.get(request, 'acks') === 0) yield 'no-acks';
   if (request !== null && Reflect.get(request, 'acks') === 1) yield 'acks-1';
   if (error !== null) yield 'write-refused';

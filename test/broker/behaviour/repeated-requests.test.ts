@@ -15,11 +15,12 @@ const NOW_MS = Date.now();
 
 const startBroker = sharedBrokers();
 
-/** Connects as a client library that reports this name, or none. */
-async function connectAs(samsa: TestBroker, clientSoftwareName: string | null): Promise<RawClient> {
+/** Connects as a client library that reports this `NAME` or `NAME VERSION`, or nothing. */
+async function connectAs(samsa: TestBroker, software: string | null): Promise<RawClient> {
   const client = await samsa.connect();
-  if (clientSoftwareName === null) return client;
-  await client.request(api.apiVersions, 3, { clientSoftwareName, clientSoftwareVersion: '1' });
+  if (software === null) return client;
+  const [clientSoftwareName = '', clientSoftwareVersion = '1'] = software.split(' ');
+  await client.request(api.apiVersions, 3, { clientSoftwareName, clientSoftwareVersion });
   return client;
 }
 
@@ -210,16 +211,22 @@ describe("a request on a connection that its producer has replaced stays out of 
     await expect(commit(old, 1)).rejects.toThrow('closed');
   });
 
-  it.each(['apache-kafka-java', 'confluent-kafka-python', 'kgo', 'sarama', 'kafka-python'])(
-    'from %s',
-    async (software) => {
-      const { old, next, begin, end } = await transaction({ software });
-      await end(next, true);
-      await begin(next);
+  it.each([
+    'apache-kafka-java',
+    'confluent-kafka-python',
+    'kgo',
+    'sarama',
+    'kafka-python',
+    'ClickHouse',
+    'my-service 2.16.0-rdkafka-2.16.0',
+    'karafka v2.5.0-rdkafka-ruby-v0.22.0-librdkafka-v2.8.0',
+  ])('from %s', async (software) => {
+    const { old, next, begin, end } = await transaction({ software });
+    await end(next, true);
+    await begin(next);
 
-      await expect(end(old, true)).rejects.toThrow('closed');
-    },
-  );
+    await expect(end(old, true)).rejects.toThrow('closed');
+  });
 
   it.each<[string, Setup]>([
     ['a library without a name', { software: null }],

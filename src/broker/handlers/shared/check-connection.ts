@@ -15,7 +15,7 @@ export function checkConnection(
   broker: Pick<BrokerContext, 'config' | 'producerConnections'>,
 ): ConnectionUse {
   if (session.isLocal || !hasSafeguard(broker.config, 'replaced-connections')) return {};
-  if (!keepsOneConnection(session.softwareName, clientId)) return {};
+  if (!keepsOneConnection(session, clientId)) return {};
 
   const use = broker.producerConnections.use(purpose, producer, session.connectionNumber);
   if (use !== undefined) return use;

@@ -1,5 +1,5 @@
 /** Decides whether a client's batch may be appended (ADR 0112). The README lists all rules in the order in which they apply. */
-import { familyOf } from '../../../../protocol/client-software.ts';
+import { type ClientSoftware, familyOf } from '../../../../protocol/client-software.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
 import { isAllocatedProducerId } from '../../../../protocol/samsa/producer-ids.ts';
@@ -24,8 +24,7 @@ const FIRST_FLEXIBLE_VERSION = 9;
 /** What the rules use of `RequestContext`. */
 interface Request {
   readonly apiVersion: number;
-  readonly session: {
-    readonly softwareName: string;
+  readonly session: ClientSoftware & {
     readonly isLocal: boolean;
     readonly rejectedBatches: RejectedBatches;
     admittedProducerId: number;
@@ -127,7 +126,7 @@ export class Admission {
     const { producers } = partition.log;
     if (producers.has(producerId) || !hasSafeguard(this.#broker.config, 'first-sequence')) return;
     const hasHadRecords = producers.endOffset > 0;
-    const family = familyOf(this.#request.session.softwareName);
+    const family = familyOf(this.#request.session);
 
     // OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal for librdkafka. Others get no retriable error, because a retry can make
     // kafkajs duplicate records.

@@ -3,7 +3,7 @@
  * transaction protocol, all transactions of a producer have the same epoch, so only the connection shows that a request
  * is old: a client that gives up on a request continues on a new connection.
  */
-import { familyOf, libraryOfClientId } from '../../../../protocol/client-software.ts';
+import { type ClientSoftware, familyOf, libraryOfClientId } from '../../../../protocol/client-software.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { TransactionalProducer } from './transaction-verifier.ts';
 
@@ -38,9 +38,10 @@ const FRANZ_GO = 'kgo';
  * Whether a client is known to keep one connection per broker and purpose. A client with a pool, such as kafka-go, sends
  * the same sequence of requests as one whose request was delayed, so no other client can be checked.
  */
-export function keepsOneConnection(softwareName: string, clientId: string): boolean {
+export function keepsOneConnection(software: ClientSoftware, clientId: string): boolean {
+  const { softwareName } = software;
   if (softwareName === FRANZ_GO) return true;
-  const family = softwareName === 'unknown' ? libraryOfClientId(clientId).family : familyOf(softwareName);
+  const family = softwareName === 'unknown' ? libraryOfClientId(clientId).family : familyOf(software);
   return WITH_ONE_CONNECTION.has(family);
 }
 
