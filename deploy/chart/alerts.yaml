@@ -100,11 +100,11 @@ groups:
           summary: '{{ $labels.instance }} is saturated. Add brokers and rebalance.'
           runbook_url: docs/guides/operating/cluster.md#balance
       - alert: SamsaLimitNear
-        expr: samsa_limit_used{job="samsa",limit!~".*-memory|fetch-sessions"} / samsa_limit_max{job="samsa"} > 0.8
+        expr: samsa_limit_used{job="samsa",limit!~".*-memory|fetch-sessions"} / samsa_limit_max{job="samsa"} > 0.8 or samsa_limit_used{job="samsa",limit="heap"} / samsa_limit_max{job="samsa"} > 0.7
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} has used 80% of {{ $labels.limit }}. `/health` names the fix.'
+          summary: '{{ $labels.instance }} is near its limit of {{ $labels.limit }}. `/health` names the fix.'
           runbook_url: docs/reference/network.md#limits
       - alert: SamsaTransactionStuck
         expr: >-

@@ -20,8 +20,8 @@ export const LIMITS = {
     counts: 'bytes of JavaScript heap',
     setBy: '`--max-old-space-size` in `NODE_OPTIONS`',
     whenReached: 'the process exits',
-    // From 80%, V8 gives up if garbage collection takes most of its time.
-    warnsAt: 0.8,
+    // From 80%, V8 gives up if garbage collection takes most of its time, so the warning must come earlier.
+    warnsAt: 0.7,
   },
   connections: {
     counts: 'Kafka connections',
