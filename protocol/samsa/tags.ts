@@ -39,4 +39,6 @@ export const TAGS = {
   fetchers: 10_000,
   // PartitionRecord
   formerReplicas: 10_000,
+  // BrokerRegistrationChangeRecord
+  hasDroppedFormerLogs: 10_000,
 } as const;

@@ -103,6 +103,28 @@ it.each([false, true])(
   },
 );
 
+it.each(['shut down', 'killed'])('a drained broker that is then %s does not keep tombstones', async (how) => {
+  const { world, write, overwriteOften, assign, stored } = await compacted([1, 2]);
+  await assign([1]);
+  if (how === 'killed') await world.run(5000);
+  else await world.run(100).then(() => world.finish(world.node(2).broker.stop()));
+  await world.kill(2);
+  await write('deleted', null);
+  await overwriteOften();
+  expect(await stored(1)).not.toContain('deleted');
+});
+
+it('a broker that is drained while it cannot apply metadata keeps tombstones', async () => {
+  const { world, write, overwriteOften, assign, stored } = await compacted([1, 2]);
+  world.node(2).machine.stallDisk('all');
+  await assign([1]);
+  await world.run(3000);
+  await world.kill(2);
+  await write('deleted', null);
+  await overwriteOften();
+  expect(await stored(1)).toContain('deleted=null');
+});
+
 it('a broker that is down does not keep the tombstones of a partition that it never held', async () => {
   const { world, write, overwriteOften, stored } = await compacted([1, 2], {}, [1, 2, 3]);
   await world.kill(3);

@@ -272,6 +272,8 @@ export const brokerRegistrationChangeRecord = message({
     inControlledShutdown: int8('1+', { tagged: '1+', tag: 1 }),
     logDirs: array('2+', 'uuid', { tagged: '2+', tag: 2 }),
     cordonedLogDirs: array('3+', 'uuid', { nullable: '3+', tagged: '3+', tag: 3, default: null }),
+    // Samsa's own: the broker has applied all earlier reassignments, so it is no longer a former replica of any partition.
+    hasDroppedFormerLogs: bool('0+', { tagged: '0+', tag: TAGS.hasDroppedFormerLogs, ignorable: true }),
   },
 });
 

@@ -317,6 +317,7 @@ export class QuorumController implements Controller {
         registrationOffset: this.#sessions.registrationOffset(brokerId) ?? brokerEpoch,
         shutdownOffset: this.#sessions.shutdownOffset(brokerId),
         lowestActiveOffset: this.#lowestActiveOffset(),
+        previousOffset: this.#sessions.metadataOffset(brokerId),
       });
       const { response, records } = decision;
       if (response.shouldShutDown) {

@@ -32,6 +32,8 @@ export interface BrokerSituation {
   readonly shutdownOffset: number | undefined;
   /** The lowest metadata offset reported by any active broker, or infinity if no brokers are active. */
   readonly lowestActiveOffset: number;
+  /** The metadata offset in the broker's previous heartbeat. */
+  readonly previousOffset?: number;
 }
 
 type ControlState = 'fenced' | 'unfenced' | 'controlled shutdown' | 'shut down';
@@ -53,6 +55,8 @@ export function brokerHeartbeat(
   const writer = new RecordWriter(state);
   const records = next === current ? [] : recordsForTransition(state, config, broker, next);
   records.push(...offlineDirectoryChanges(state, config, broker, request.offlineLogDirs));
+  // Searching all partitions is not needed again until the broker has applied more metadata.
+  if (request.currentMetadataOffset !== situation.previousOffset) records.push(...droppedLogs(state, broker, request));
 
   if (
     cordonedDirectories !== null &&
@@ -151,6 +155,19 @@ function offlineDirectoryChanges(
       CHANGE.DIRECTORIES,
     ),
   ];
+}
+
+/** A broker that has applied all metadata has dropped the logs that were reassigned away from it (ADR 0004). */
+function droppedLogs(
+  state: MetadataImage,
+  { id: brokerId, epoch: brokerEpoch, fenced }: BrokerRegistration,
+  { currentMetadataOffset }: BrokerHeartbeatRequest,
+): MetadataRecord[] {
+  if (fenced || currentMetadataOffset < state.offset) return [];
+  const [former] = partitionsWhere(state, ({ formerReplicas }) => formerReplicas.includes(brokerId));
+  if (former === undefined) return [];
+  const change = { brokerId, brokerEpoch, hasDroppedFormerLogs: true };
+  return [new RecordWriter(state).write('BrokerRegistrationChangeRecord', change, CHANGE.FENCING)];
 }
 
 function sameSet(a: readonly string[] | null, b: readonly string[]): boolean {

@@ -215,6 +215,7 @@ export class ImageBuilder {
 
   #changeBroker({ type, value }: RecordOf<'BrokerRegistrationChangeRecord'>): void {
     const broker = this.#brokerAt(value.brokerId, value.brokerEpoch, type);
+    if (value.hasDroppedFormerLogs) this.#topics.forgetFormerReplica(broker.id);
     this.#brokers.set(broker.id, {
       ...broker,
       fenced: value.fenced === Fencing.NONE ? broker.fenced : value.fenced === Fencing.FENCE,

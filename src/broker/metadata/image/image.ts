@@ -38,7 +38,7 @@ export interface PartitionRegistration {
   /** Eligible leader replicas (KIP-966). */
   readonly elr: readonly number[];
   readonly lastKnownElr: readonly number[];
-  /** The brokers that the partition was reassigned away from. One that is down may still have its log (ADR 0004). */
+  /** The brokers that the partition was reassigned away from, and that may still have its log (ADR 0004). */
   readonly formerReplicas: readonly number[];
 }
 

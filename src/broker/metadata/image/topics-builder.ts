@@ -96,6 +96,17 @@ export class TopicsBuilder {
     }
   }
 
+  /** The partitions do not count as changed, because their epochs stay the same. */
+  forgetFormerReplica(brokerId: number): void {
+    for (const id of this.#ids()) {
+      for (const [number, partition] of (this.#edited.get(id) ?? this.#from.topicsById.get(id)!).partitions) {
+        if (!partition.formerReplicas.includes(brokerId)) continue;
+        const formerReplicas = list(partition.formerReplicas.filter((each) => each !== brokerId));
+        this.#edit(id, 'BrokerRegistrationChangeRecord').partitions.set(number, { ...partition, formerReplicas });
+      }
+    }
+  }
+
   build(): {
     readonly topicsByName: ReadonlyMap<string, TopicImage>;
     readonly topicsById: ReadonlyMap<string, TopicImage>;
