@@ -105,7 +105,10 @@ final class ConfigCalls extends Calls {
         boolean documentation = chance(30);
         look("configs of " + resource, admin -> {
             DescribeConfigsOptions options = new DescribeConfigsOptions().includeSynonyms(synonyms).includeDocumentation(documentation);
-            return entries(admin.describeConfigs(List.of(resource), options).all().get().get(resource));
+            Config config = admin.describeConfigs(List.of(resource), options).all().get().get(resource);
+            // Samsa does not list the cluster-wide min.insync.replicas=1 that nobody has chosen.
+            return entries(new Config(config.entries().stream()
+                .filter(entry -> !(resource.isDefault() && entry.name().equals("min.insync.replicas") && "1".equals(entry.value()))).toList()));
         });
     }
 

@@ -182,8 +182,10 @@ public final class Dump {
         said(out, "quotas", () -> sorted(admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get()));
         said(out, "clusterId", () -> admin.describeCluster().clusterId().get());
         said(out, "features", () -> new TreeMap<>(admin.describeFeatures().featureMetadata().get().finalizedFeatures()).toString());
-        configs(new ConfigResource(ConfigResource.Type.BROKER, ""), ConfigEntry.ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG,
-            out.putObject("brokerDefaults"));
+        ObjectNode defaults = out.putObject("brokerDefaults");
+        configs(new ConfigResource(ConfigResource.Type.BROKER, ""), ConfigEntry.ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG, defaults);
+        // Samsa does not list the cluster-wide min.insync.replicas=1 that nobody has chosen.
+        if (defaults.path("min.insync.replicas").asText().equals("1")) defaults.remove("min.insync.replicas");
         ObjectNode transactions = out.putObject("transactions");
         try {
             Map<String, String> listed = new TreeMap<>();

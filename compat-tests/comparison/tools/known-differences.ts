@@ -50,6 +50,11 @@ export const knownDifferences: KnownDifference[] = [
     why: 'The tool prints these error messages without their exceptions.',
   },
   {
+    command: /(--broker-defaults|--entity-type brokers) --describe$/,
+    samsa: (block) => block.filter((line) => !line.startsWith('  min.insync.replicas=1 ')),
+    why: 'A tool that wrote this default back would turn it into a choice (ADR 0061).',
+  },
+  {
     command: /--group readers --describe --all/,
     samsa: (block) => block.map(withoutAssignmentInterval),
     why: 'Consumer groups of Samsa are assigned without a delay (ADR 0072).',

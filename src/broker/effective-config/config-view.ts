@@ -48,6 +48,7 @@ import {
   effectiveMinIsr,
   hasDerivedMinIsr,
   isMinIsrChosen,
+  isPlaceholder,
   MIN_ISR,
   type Replicas,
 } from '../metadata/min-isr.ts';
@@ -287,7 +288,10 @@ export class ConfigView {
       case ConfigResourceType.TOPIC:
         return this.#describeTopic(name);
       case ConfigResourceType.BROKER:
-        if (name === '') return describeClusterConfigs(this.#dynamic());
+        if (name === '') {
+          const dynamic = this.#dynamic();
+          return describeClusterConfigs(dynamic).filter((entry) => !isPlaceholder(dynamic.clusterDefault, entry.name));
+        }
         this.#checkOwnId(name);
         return this.#withAdaptedDefaults(
           this.#described(resourceType, NO_OVERRIDES, (_, dynamic) => describeBrokerConfigs(this.#config, dynamic)),

@@ -2,7 +2,7 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { DERIVED_MIN_ISR_FEATURE } from '../../../protocol/samsa/features.ts';
 import { SAFE_MIN_ISR } from '../../common/config/topic-keys.ts';
-import type { MetadataImage, PartitionRegistration } from './image/image.ts';
+import type { Configs, MetadataImage, PartitionRegistration } from './image/image.ts';
 
 export const MIN_ISR = 'min.insync.replicas';
 
@@ -28,6 +28,15 @@ export function hasDerivedMinIsr(config: MinIsrConfig, { replicas, addingReplica
 export function effectiveMinIsr(config: MinIsrConfig, partition: Replicas): number {
   if (hasDerivedMinIsr(config, partition)) return DERIVED_MIN_ISR;
   return Math.min(config.minInsyncReplicas, partition.replicas.length);
+}
+
+/**
+ * Whether a cluster-wide config is the `min.insync.replicas=1` that a cluster stores although nobody has chosen it
+ * (KIP-966). Tools do not get to see it, because writing it back would be a choice.
+ */
+export function isPlaceholder(clusterConfigs: Configs, name: string): boolean {
+  const isChosen = clusterConfigs.get(SAFE_MIN_ISR)?.trim().toLowerCase() === 'false';
+  return name === MIN_ISR && Number(clusterConfigs.get(name)) === 1 && !isChosen;
 }
 
 /**

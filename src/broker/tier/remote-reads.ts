@@ -197,6 +197,8 @@ function cut(data: FetchData, from: number, { maxBytes, minOneMessage }: ReadLim
   const { end, nextOffset } = cutBatches(bytes, from, data.nextOffset, maxBytes, minOneMessage);
   const head = { records: end === 0 ? [] : [fitted(bytes.subarray(0, end))], sizeInBytes: end, nextOffset };
   // The list stays in reading order: the entries that the head needs come first, and readers ignore the others.
-  const abortedTransactions = data.abortedTransactions?.filter(({ firstOffset }) => end > 0 && firstOffset < nextOffset);
+  const abortedTransactions = data.abortedTransactions?.filter(
+    ({ firstOffset }) => end > 0 && firstOffset < nextOffset,
+  );
   return { ...head, abortedTransactions: abortedTransactions ?? null };
 }

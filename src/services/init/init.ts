@@ -18,7 +18,6 @@ import { hasSafeguard, offSwitch } from '../../common/config/safeguards.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { superUsersOf } from '../../common/config/super-users.ts';
 import { SystemTopics } from '../../common/config/system-topics.ts';
-import { SAFE_MIN_ISR } from '../../common/config/topic-keys.ts';
 import { splitList } from '../../common/config/value.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ANONYMOUS, splitPrincipal } from '../../common/security/principal.ts';
@@ -282,11 +281,8 @@ class InitRun {
       const identity = name === MIN_ISR ? ['config', name, value] : ['config', name];
       this.#applied.add(identity);
       await this.#step(config, async () => {
-        const stored = await describeConfigs(cluster, resource);
-        const found = stored.find((each) => each.name === name);
-        // A stored 1 counts as chosen only once it has been set explicitly.
-        const isUnchosen = name === MIN_ISR && value === '1' && !stored.some((each) => each.name === SAFE_MIN_ISR);
-        if (found !== undefined && !isUnchosen && (found.isSensitive || isSameValue(found.value, value))) return;
+        const found = (await describeConfigs(cluster, resource)).find((each) => each.name === name);
+        if (found !== undefined && (found.isSensitive || isSameValue(found.value, value))) return;
         if (found === undefined || (name === MIN_ISR && found.value === initialMinIsr)) {
           if (this.#applied.has(identity)) return this.#warnRemoved(config, `the config ${name}`);
           await alterConfigs(cluster, resource, [{ name, value, configOperation: AlterConfigOp.SET }]);

@@ -14,7 +14,7 @@ import type { ControllerConfig } from '../controller-config.ts';
 import type { AlterConfigsResource, AlteredConfigs, LegacyAlterConfigsResource } from '../controller-requests.ts';
 import { type Configs, configKey, type MetadataImage, storedConfigs } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
-import { MIN_ISR } from '../min-isr.ts';
+import { isPlaceholder, MIN_ISR } from '../min-isr.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 import { checkMirrorTransition } from './mirror-control.ts';
 import { isElrEnabled } from './topic-configs.ts';
@@ -45,10 +45,11 @@ export function alterConfigs(
     const missing = configs.filter(({ value }) => value === null).map(({ name }) => name);
     if (missing.length > 0) throw nullValues(missing);
     const changes = new Map(configs.map(({ name, value }) => [name, value]));
-    for (const name of storedConfigs(state, resource.resourceType, resource.resourceName).keys()) {
-      // Keep the mirror configs. A tool that replaces all of a topic's configs does not know about mirrors and cannot
-      // read their credentials, so it could not send them back.
-      if (!changes.has(name) && !isMirrorKey(name)) changes.set(name, null);
+    const stored = storedConfigs(state, resource.resourceType, resource.resourceName);
+    for (const name of stored.keys()) {
+      // Keep what a tool could not read, and so could not send back.
+      const isHidden = isMirrorKey(name) || (isClusterWide(resource) && isPlaceholder(stored, name));
+      if (!changes.has(name) && !isHidden) changes.set(name, null);
     }
     return alterResource(state, config, { ...resource, changes, isNew: false });
   });
@@ -57,6 +58,10 @@ export function alterConfigs(
 interface Resource {
   readonly resourceType: number;
   readonly resourceName: string;
+}
+
+function isClusterWide({ resourceType, resourceName }: Resource): boolean {
+  return resourceType === ConfigResourceType.BROKER && resourceName === '';
 }
 
 function alterAll<R extends Resource>(
@@ -197,8 +202,7 @@ export function alterResource(
   if (current.has(PENDING_MIN_ISR) && changes.has(MIN_ISR) && !changes.has(PENDING_MIN_ISR)) {
     changes.set(PENDING_MIN_ISR, null);
   }
-  const isClusterWide = resourceType === ConfigResourceType.BROKER && resourceName === '';
-  if (isClusterWide && changes.has(MIN_ISR) && typeof changes.get(SAFE_MIN_ISR) !== 'string') {
+  if (isClusterWide(change) && changes.has(MIN_ISR) && typeof changes.get(SAFE_MIN_ISR) !== 'string') {
     if (Number(changes.get(MIN_ISR)) === 1) changes.set(SAFE_MIN_ISR, 'false');
     else if (current.has(SAFE_MIN_ISR)) changes.set(SAFE_MIN_ISR, null);
   }
@@ -233,10 +237,11 @@ export function alterResource(
   const stored = storedConfigs(state, resourceType, resourceName);
   let touchesMinIsr = false;
   for (const [name, value] of changes) {
+    const isChanged = (stored.get(name) ?? null) !== value;
     // Broker configs are written even if unchanged, so that the broker reloads any files that the configs refer to.
-    if (resourceType !== ConfigResourceType.BROKER && (stored.get(name) ?? null) === value) continue;
+    if (resourceType !== ConfigResourceType.BROKER && !isChanged) continue;
     records.push(writer.write('ConfigRecord', { resourceType, resourceName, name, value }));
-    touchesMinIsr ||= name === MIN_ISR || name === SAFE_MIN_ISR;
+    touchesMinIsr ||= isChanged && (name === MIN_ISR || name === SAFE_MIN_ISR);
   }
   if (touchesMinIsr && isElrEnabled(state)) {
     return records.concat(elrChanges(state, resourceType === ConfigResourceType.TOPIC ? resourceName : ''));
