@@ -7,8 +7,12 @@ import { ObservedCluster, ORDERS } from './observed-cluster.ts';
 import { damageFile, offline } from './storage/damage.ts';
 
 const UNCLEAN = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
-const SEGMENT = '/data/orders-0/00000000000000000001.log';
 const FINDING = 'broker 2 may have lost acknowledged records of 1 partition: orders-0';
+
+/** The path of the salvage file with offset 1 of `orders-0`. */
+function salvagePath(world: ObservedCluster, kind: 'lost' | 'spare'): string {
+  return `/data/00000000000000000001.${world.log(3).topicId}.0.${kind}.log.salvage`;
+}
 
 /** Returns the record values in the given file on broker 2, or null if the file does not exist. */
 function saved(world: ObservedCluster, path: string): string[] | null {
@@ -32,7 +36,7 @@ it.each([
     const world = await afterUncleanElection({ 'replica.high.watermark.checkpoint.interval.ms': String(intervalMs) });
     world.start(world.machines[1]!);
     await world.untilIsr(2);
-    expect(saved(world, `${SEGMENT}.salvage`)).toEqual(['paid 1', 'paid 2']);
+    expect(saved(world, salvagePath(world, 'lost'))).toEqual(['paid 1', 'paid 2']);
     expect(world.logged(/^warn truncating offsets 1 to 2 of orders-0/)).toEqual([
       expect.stringContaining(`"highWatermark":${highWatermark}`),
     ]);
@@ -49,9 +53,9 @@ it('the data loss is still reported after a power failure, until the operator de
   await world.untilIsr(2);
   world.crash(machine, true);
   await world.run(30_000);
-  expect(saved(world, `${SEGMENT}.salvage`)).toEqual(['paid 1', 'paid 2']);
+  expect(saved(world, salvagePath(world, 'lost'))).toEqual(['paid 1', 'paid 2']);
   expect(await world.findings()).toContain(FINDING);
-  await world.finish(machine.disk.remove(`${SEGMENT}.salvage`));
+  await world.finish(machine.disk.remove(salvagePath(world, 'lost')));
   await world.run(11_000);
   expect(await world.findings()).not.toContain(FINDING);
 });
@@ -73,18 +77,14 @@ it('repairing a replica that has rejoined the ISR since an unclean election repo
 
 it('the records saved during truncation are kept even after their topic is deleted', async () => {
   const world = await afterUncleanElection({ 'log.segment.delete.delay.ms': '0' });
-  const { disk } = world.machines[1]!;
+  const path = salvagePath(world, 'lost');
   world.start(world.machines[1]!);
   await world.untilIsr(2);
   const link = await world.finish(world.client.at({ host: 'node1', port: 9092 }));
   await world.finish(link.send(api.deleteTopics, { topics: [{ name: 'orders' }], timeoutMs: 5000 }));
-  await world.run(1000);
-  const left = disk.startup.list('/data').filter(({ name }) => name.startsWith('orders-0'));
-  expect(left.flatMap(({ name }) => disk.startup.list(`/data/${name}`))).toEqual([
-    { name: '00000000000000000001.log.salvage', isDirectory: false },
-    { name: '.samsa-loss', isDirectory: false },
-  ]);
-  expect(world.logged(/^warn keeping the directory of a deleted log.*acknowledged/)).toHaveLength(1);
+  await world.run(11_000);
+  expect(saved(world, path)).toEqual(['paid 1', 'paid 2']);
+  expect(await world.findings()).toContain('broker 2 may have lost acknowledged records');
 });
 
 it('the unreplicated records of a crashed leader are saved to a file that later expires, and are not reported as a problem', async () => {
@@ -98,11 +98,11 @@ it('the unreplicated records of a crashed leader are saved to a file that later 
   await world.until('broker 3 leads', () => world.registration.leader === 3, 30_000);
   world.start(world.machines[1]!);
   await world.untilIsr(2);
-  expect(saved(world, `${SEGMENT}.salvage`)).toEqual(['unreplicated']);
+  expect(saved(world, salvagePath(world, 'spare'))).toEqual(['unreplicated']);
   expect(world.logged(/^info truncating offsets 1 to 1 of orders-0/)).toHaveLength(1);
   expect(world.node(2).broker.problems()).toEqual([]);
   await world.run(75_000);
-  expect(saved(world, `${SEGMENT}.salvage`)).toBeNull();
+  expect(saved(world, salvagePath(world, 'spare'))).toBeNull();
 });
 
 it.each(['stop', 'kill', 'losePower'] as const)(

@@ -1,6 +1,6 @@
 /** Makes a recording of this version. When Samsa stores something new, add it here and to `releases.test.ts`. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Reject } from '../../src/client/queue/index.ts';
@@ -47,7 +47,8 @@ async function recordIn(root: string, sourcePort: number): Promise<Recording> {
   unpack(first, root);
 
   const second = await runUntilPowerFails(root, async (broker) => {
-    assert.ok(existsSync(join(root, 'data/salvaged-0/.samsa-loss')), 'recovery did not report the staged loss');
+    const hasLoss = readdirSync(join(root, 'data')).some((name) => name.endsWith('.lost.log.salvage'));
+    assert.ok(hasLoss, 'recovery did not report the staged loss');
     await broker.clock.advance(120_000);
     for (const path of ['.samsa-clock', 'large-0/.samsa-checkpoint']) {
       await broker.waitFor(() => assert.ok(existsSync(join(root, 'data', path)), path));

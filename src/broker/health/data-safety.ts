@@ -3,16 +3,17 @@
 import { basename, dirname } from 'node:path';
 import type { SuggestedCommand } from '../../../protocol/samsa/advice.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { adviceLine, suggest } from '../../common/text/advice.ts';
 import { count, type ShellCommand, shellCommand } from '../../common/text/wording.ts';
-import type { LogManager } from '../log/directories/log-manager.ts';
+import type { LogManager, LostFile } from '../log/directories/log-manager.ts';
+import { ownerKey, type SalvageFile } from '../log/directories/salvage-files.ts';
 import { clockJumpAdvice, describeJump, type ExpiryClock } from '../log/expiry-clock.ts';
 import { DAMAGED_JOURNAL_FILE } from '../log/journal/format.ts';
 import type { Log } from '../log/log.ts';
 
 interface DataSafetySources {
-  readonly logs: Pick<LogManager, 'all' | 'orphanedFiles'>;
+  readonly logs: Pick<LogManager, 'all' | 'lostFiles'>;
   readonly expiryClock: Pick<ExpiryClock, 'jump'>;
 }
 
@@ -23,23 +24,18 @@ const DELETION_REPORTED_MS = 24 * 60 * 60_000;
 const SALVAGE_FILE = '.log.salvage';
 
 /** What to do about each kind of file that shows a loss. */
-const ADVICE: Readonly<Record<string, (files: readonly string[]) => string>> = {
+const ADVICE: Readonly<Record<string, (files: readonly SalvageFile[]) => string>> = {
   [SALVAGE_FILE]: () =>
     'Records that are no longer in their log are saved in .log.salvage files. Read them, and produce the ones you need again.',
   [DAMAGED_JOURNAL_FILE]: ([example]) =>
     'The journal was corrupt after a crash. Check the disk. If the machine lost power, produce the latest records of ' +
-    `unreplicated partitions again. Accepting the loss deletes ${example}.`,
+    `unreplicated partitions again. Accepting the loss deletes ${example!.path}.`,
 };
 
-/** Returns the logs that have salvage files with truncated records that may have been acknowledged. */
-export function logsWithLostRecords({ logs }: { readonly logs: Pick<LogManager, 'all'> }): Log[] {
-  return [...logs.all()].filter(({ discarded }) => !discarded.isEmpty && discarded.lostFiles.length > 0);
-}
-
-/** Everything on this broker that shows a loss of records. The loss is reported until the operator deletes the files. */
-function lossOf({ logs }: DataSafetySources): { readonly affected: Log[]; readonly files: string[] } {
-  const affected = logsWithLostRecords({ logs });
-  return { affected, files: [...affected.flatMap(({ discarded }) => discarded.lostFiles), ...logs.orphanedFiles()] };
+/** The partitions that the files belong to, as far as the metadata still has them. */
+export function partitionsOf(files: readonly LostFile[]): TopicPartition[] {
+  const all = files.flatMap(({ topicPartition }) => topicPartition ?? []);
+  return [...new Map(all.map((each) => [partitionName(each), each])).values()];
 }
 
 export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): Finding[] {
@@ -58,7 +54,7 @@ export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): 
  */
 export function dataSafetyProblems(sources: DataSafetySources): string[] {
   const problems: string[] = [];
-  const { files } = lossOf(sources);
+  const files = sources.logs.lostFiles();
   if (files.length > 0) {
     const kinds = kindsOf(files).map(({ name }) => name);
     problems.push(
@@ -96,14 +92,15 @@ export function missingHeadFindings(nodeId: number, logs: readonly Log[], nowMs:
 }
 
 function lossFindings(nodeId: number, sources: DataSafetySources): Finding[] {
-  const { affected, files } = lossOf(sources);
+  const files = sources.logs.lostFiles();
   if (files.length === 0) return [];
-  const { names, topics } = namesOf(affected);
+  const affected = partitionsOf(files);
+  const { names, topics } = namesOf(affected.map((topicPartition) => ({ topicPartition })));
   const where = affected.length === 0 ? '' : ` of ${count(affected.length, 'partition')}: ${names}`;
   const kinds = kindsOf(files);
-  const advice = kinds.map(({ name, paths }) => ADVICE[name]!(paths));
+  const advice = kinds.map(({ name, found }) => ADVICE[name]!(found));
   const commands = [
-    ...kinds.flatMap(({ name, paths }) => (name === SALVAGE_FILE ? readSalvaged(paths) : [])),
+    ...kinds.flatMap(({ name, found }) => (name === SALVAGE_FILE ? readSalvaged(found) : [])),
     suggest('Then accept the loss, which deletes the files', 'samsa cluster accept-loss'),
   ];
   const text = `broker ${nodeId} may have lost acknowledged records${where}`;
@@ -113,8 +110,7 @@ function lossFindings(nodeId: number, sources: DataSafetySources): Finding[] {
 /** Warns of intact batches that recovery has truncated, unless they are reported as a loss or their files are gone. */
 function cutBatchFindings(nodeId: number, { logs }: DataSafetySources): Finding[] {
   const affected = [...logs.all()].filter(
-    ({ hasCutIntactBatches, discarded }) =>
-      hasCutIntactBatches && !discarded.isEmpty && discarded.lostFiles.length === 0,
+    ({ hasCutIntactBatches, salvageFiles }) => hasCutIntactBatches && salvageFiles.some(({ kind }) => kind === 'spare'),
   );
   if (affected.length === 0) return [];
   const { names, topics } = namesOf(affected);
@@ -123,32 +119,37 @@ function cutBatchFindings(nodeId: number, { logs }: DataSafetySources): Finding[
     'No acknowledged record is lost if the topic is durable, or if an in-sync replica kept its power. Otherwise, read the ' +
     'records in the .log.salvage files. Delete these files to clear the warning.';
   const commands = [
-    suggest('Read the records', shellCommand`samsa dump-log --print-data-log ${salvageGlob(affected[0]!.directory)}`),
+    suggest(
+      'Read the records',
+      shellCommand`samsa dump-log --print-data-log ${salvageGlob(affected[0]!.salvageFiles[0]!)}`,
+    ),
   ];
   return [{ status: 'warning', text, advice, commands, topics }];
 }
 
 /** The kinds in `ADVICE` that occur among the files, each with its files. */
-function kindsOf(files: readonly string[]): { readonly name: string; readonly paths: string[] }[] {
+function kindsOf(files: readonly SalvageFile[]): { readonly name: string; readonly found: SalvageFile[] }[] {
   return Object.keys(ADVICE).flatMap((name) => {
-    const paths = files.filter((path) => basename(path).includes(name));
-    return paths.length === 0 ? [] : [{ name, paths }];
+    const found = files.filter(({ path }) => basename(path).includes(name));
+    return found.length === 0 ? [] : [{ name, found }];
   });
 }
 
 /** The command covers all the files, because the operator deletes them after reading. */
-function readSalvaged(files: readonly string[]): SuggestedCommand {
-  const globs = [...new Set(files.map((path) => dirname(path)))].map(salvageGlob);
-  const paths = files.length === 1 ? files : globs.slice(0, MAX_NAMED);
-  const others = globs.length > MAX_NAMED ? ', and likewise those in the other partition directories' : '';
+function readSalvaged(files: readonly SalvageFile[]): SuggestedCommand {
+  const globs = [...new Map(files.map(salvageGlob).map((glob) => [String(glob), glob])).values()];
+  const paths = files.length === 1 ? [files[0]!.path] : globs.slice(0, MAX_NAMED);
+  const others = globs.length > MAX_NAMED ? ', and likewise those that samsa cluster accept-loss lists' : '';
   return suggest(`Read the records${others}`, shellCommand`samsa dump-log --print-data-log ${paths}`);
 }
 
-function salvageGlob(directory: string): ShellCommand {
-  return shellCommand`${directory}/*.log.salvage*`;
+/** Matches the files of the same partition. */
+function salvageGlob({ path, owner }: SalvageFile): ShellCommand {
+  if (owner === undefined) return shellCommand`${path}`;
+  return shellCommand`${dirname(path)}/*.${ownerKey(owner)}.*.salvage*`;
 }
 
-function namesOf(logs: readonly Log[]): { readonly names: string; readonly topics: string[] } {
+function namesOf(logs: readonly Pick<Log, 'topicPartition'>[]): { readonly names: string; readonly topics: string[] } {
   const named = logs.slice(0, MAX_NAMED).map(({ topicPartition }) => topicPartition);
   const names = named.map(partitionName).join(', ') + (logs.length > named.length ? ', …' : '');
   return { names, topics: [...new Set(named.map(({ topic }) => topic))] };

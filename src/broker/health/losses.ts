@@ -3,7 +3,6 @@ import { partitionName, type TopicPartition } from '../../../protocol/topic-part
 import { Mutex } from '../../common/async/mutex.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
-import { logsWithLostRecords } from './data-safety.ts';
 import { type FaultSources, type Loss, partitionFaults } from './partition-faults.ts';
 import { logsOfLostTopics } from './stray-logs.ts';
 
@@ -33,14 +32,16 @@ export class Losses {
 
   #all(): Loss[] {
     const { logs } = this.#sources;
-    const saved = (topicPartition: TopicPartition, paths: readonly string[]): Loss[] =>
-      paths.map((path) => ({ topicPartition, effect: `deletes ${path}`, accept: () => logs.removeSaved(path) }));
     return [
+      // The files come first, because re-creating a missing log renames them.
+      ...logs.lostFiles().map(({ topicPartition = NO_PARTITION, path, remove }) => ({
+        topicPartition,
+        effect: `deletes ${path}`,
+        accept: remove,
+      })),
       ...partitionFaults(this.#sources).flatMap(({ topicPartition, loss }) =>
         loss ? { topicPartition, ...loss } : [],
       ),
-      ...logsWithLostRecords({ logs }).flatMap((log) => saved(log.topicPartition, log.discarded.lostFiles)),
-      ...saved(NO_PARTITION, logs.orphanedFiles()),
       ...logsOfLostTopics(logs).map((path) => ({
         topicPartition: NO_PARTITION,
         effect: `deletes ${path}`,

@@ -16,7 +16,6 @@ import { ProducerState } from './appends/producer-state.ts';
 import { completeSwap } from './compaction/complete-swap.ts';
 import { formatEpochs, parseEpochs } from './directories/checkpoint-file.ts';
 import {
-  isSalvage,
   LEADER_EPOCH_CHECKPOINT,
   offsetOfFile,
   offsetOfHole,
@@ -24,6 +23,7 @@ import {
   type SegmentSuffix,
   segmentFileName,
 } from './directories/file-names.ts';
+import { SalvageFiles, type SalvageOwner, salvageName } from './directories/salvage-files.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
 import type { LogOptions } from './log-options.ts';
 import {
@@ -41,7 +41,7 @@ import { Holes, recordHole } from './recovery/holes.ts';
 import { Manifest } from './recovery/manifest.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { replacedSegments } from './recovery/replaced-segments.ts';
-import { type SegmentPart, salvage, startsIntact, unusedSalvagePath } from './recovery/salvage.ts';
+import { contentOfPart, type SegmentPart, startsIntact } from './recovery/salvage.ts';
 import { readCheckpoint, removeCheckpoint, type SegmentCheckpoint } from './recovery/segment-checkpoint.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
 import { IndexCache } from './segments/index-cache.ts';
@@ -76,7 +76,7 @@ export interface LoadedLog {
    * The number of bytes above the recovery point that were written again, in case an earlier flush of them had failed.
    */
   readonly rewrittenBytes: number;
-  readonly fileNames: readonly string[];
+  readonly salvage: SalvageFiles;
 }
 
 export async function loadLog(options: LogOptions): Promise<LoadedLog> {
@@ -99,6 +99,8 @@ class LogLoader {
   readonly #durableOffset: number;
   readonly #storage: LogStorage;
   readonly #logger: Logger;
+  readonly #salvage: SalvageFiles;
+  readonly #identity: SalvageOwner;
   readonly #segments = new OrderedMap<number, Segment>(ascending);
   readonly #snapshots = new IntegerSet();
   readonly #producers: ProducerState;
@@ -142,6 +144,8 @@ class LogLoader {
     };
     this.#logger = isNew ? logger : logger.child({ log: partitionName(topicPartition) });
     this.#producers = new ProducerState(topicPartition, options.producerLimit);
+    this.#salvage = options.salvage ?? new SalvageFiles(options.fs, options.directory).load();
+    this.#identity = { topicId: options.topicId, partition: topicPartition.partition };
     this.#manifest = options.manifest === undefined ? undefined : new Manifest(this.#storage);
     this.#mayHaveGaps = options.config.cleanupPolicy.has('compact');
   }
@@ -215,7 +219,7 @@ class LogLoader {
       hasCutIntactBatches: this.#hasCutIntactBatches,
       missingBytes: this.#missingBytes,
       rewrittenBytes: this.#rewrittenBytes,
-      fileNames: names,
+      salvage: this.#salvage,
       holes: await this.#loadHoles(names, start),
       manifest: this.#manifest,
       mayHaveGaps: this.#mayHaveGaps || this.#options.config.cleanupPolicy.has('compact'),
@@ -264,6 +268,7 @@ class LogLoader {
 
   async #list(): Promise<void> {
     let names = this.#listNames();
+    await this.#options.salvage?.migrate(this.#storage.directory, names, this.#identity);
     if (this.#options.manifest === 'outdated') {
       await this.#manifest?.discard(names);
       await removeCheckpoint(this.#storage);
@@ -338,8 +343,8 @@ class LogLoader {
     await this.#removeSnapshotsWhere((offset) => offset > first && offset < end);
     // Rename the segments in reverse order, so that the next startup still detects the overlap if this one crashes.
     for (const segment of replaced.toReversed()) {
-      const kept = await unusedSalvagePath(fs, directory, segment.baseOffset);
-      await fs.rename(segment.path('.log'), kept);
+      const name = salvageName(segment.baseOffset, this.#identity, 'spare');
+      const kept = await this.#salvage.moveIn(segment.path('.log'), name);
       await fs.setModifiedMs(kept, this.#options.clock.now());
       await segment.remove();
       this.#segments.delete(segment.baseOffset);
@@ -591,8 +596,11 @@ class LogLoader {
    * those records did to the producer state.
    */
   get #mayHaveCopiedHole(): boolean {
-    if (this.#options.config.tiering === null) return false;
-    return this.#hasLostRecords || this.#names.some((name) => offsetOfHole(name) !== undefined);
+    return this.#options.config.tiering !== null && (this.#hasLostRecords || this.#hadHoles);
+  }
+
+  get #hadHoles(): boolean {
+    return this.#names.some((name) => offsetOfHole(name) !== undefined);
   }
 
   #isFlushed(offset: number): boolean {
@@ -679,7 +687,7 @@ class LogLoader {
     }
 
     // A salvage or hole file may come from a process that was killed before it flushed its truncation, so flush it now.
-    if (this.#names.some((name) => isSalvage(name) || offsetOfHole(name) !== undefined)) {
+    if (this.#salvage.of(this.#identity).length > 0 || this.#hadHoles) {
       // `Segment.sync` would skip an empty segment, but the truncation may be what emptied it.
       await this.#segments.last()![1].use((file) => file.sync());
       await this.#storage.fs.syncDirectory(this.#storage.directory);
@@ -697,8 +705,7 @@ class LogLoader {
   async #checkpointFor(segments: readonly Segment[]): Promise<SegmentCheckpoint | undefined> {
     if (!this.#names.includes(SEGMENT_CHECKPOINT)) return undefined;
     const isOrdinary = segments.length === 1 && !this.#options.wasCleanlyClosed && this.#areEpochsWhole;
-    const identity = { topicId: this.#options.topicId, partition: this.#options.topicPartition.partition };
-    const found = isOrdinary ? await readCheckpoint(this.#storage, segments[0]!, identity) : undefined;
+    const found = isOrdinary ? await readCheckpoint(this.#storage, segments[0]!, this.#identity) : undefined;
     if (found !== undefined && found.end.leaderEpoch === this.#epochBefore(found.end.offset)) return found;
     await removeCheckpoint(this.#storage);
     return undefined;
@@ -758,7 +765,7 @@ class LogLoader {
     if (isCorrupt || this.#decide(fault, at.offset, where) === 'hole') {
       const parts = isDoubtful ? found.slice(0, 1) : found;
       for (const part of parts.length > 0 ? parts : [{ ...at, end }]) {
-        const path = await salvage(segment, this.#storage, part);
+        const path = await this.#save(segment, part);
         await this.#recordHole(
           part.offset,
           `the log is corrupt, and ${shellCommand`samsa dump-log --print-data-log ${path}`} shows the bytes`,
@@ -782,16 +789,21 @@ class LogLoader {
       await this.#keep(segment, valid);
     }
 
-    if (limit !== undefined) await invalidateOffset(segment, this.#storage, at.position);
+    if (limit !== undefined) await invalidateOffset(segment, at.position);
     // Remove the later segments first. After another crash, a compacted log would accept the gap before them.
     await this.#cutSegmentsFrom(segment.baseOffset + 1);
     return false;
   }
 
+  async #save(segment: Segment, part: SegmentPart): Promise<string> {
+    const [path] = await this.#salvage.save(this.#identity, [contentOfPart(segment, part)]);
+    return path!;
+  }
+
   /** Saves part of a segment to a salvage file before truncation. Each run of valid batches gets its own file. */
   async #keep(segment: Segment, part: SegmentPart): Promise<void> {
     if (part.position === part.end) return;
-    const kept = await salvage(segment, this.#storage, part);
+    const kept = await this.#save(segment, part);
     this.#logger.warn(
       { kept, offset: part.offset, bytes: part.end - part.position },
       `part of the log was truncated, because it follows corrupt or unwritten data; read it with: ` +

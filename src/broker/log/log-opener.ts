@@ -15,6 +15,7 @@ import { topicIdIn } from './directories/found-logs.ts';
 import type { LogDirectory } from './directories/log-directory.ts';
 import { contentOf } from './directories/log-files.ts';
 import type { LogManagerOptions } from './directories/log-manager-options.ts';
+import { isJournalRun } from './directories/salvage-files.ts';
 import { Journal } from './journal/journal.ts';
 import { Log } from './log.ts';
 import { IndexCache } from './segments/index-cache.ts';
@@ -122,20 +123,17 @@ export class LogOpener {
 
   /**
    * Creates the directory for a new log. File system errors are propagated to the caller.
-   * @returns the salvage files with the last records of a missing log that this one replaces
+   * @param isRefetched whether another replica has the records of a missing log that this one replaces
    */
-  async make({
-    topicPartition,
-    topicId,
-    home,
-    directory = pathOf(topicPartition, home),
-  }: LogLocation): Promise<string[]> {
+  async make(location: LogLocation, isRefetched = false): Promise<void> {
+    const { topicPartition, topicId, home, directory = pathOf(topicPartition, home) } = location;
     const { fs } = this.#options;
     await home.forget([topicPartition]);
-    const abandoned = await home.abandonSavedRuns(topicId, topicPartition.partition);
+    // The journal entries of the missing log must not be replayed into this one.
+    const runs = home.salvage.of({ topicId, partition: topicPartition.partition }).filter(isJournalRun);
+    await home.salvage.mark(runs, isRefetched ? 'spare' : 'lost');
     await fs.makeDirectory(directory);
     await fs.writeFile(`${directory}/${PARTITION_METADATA}`, formatPartitionMetadata(topicId));
-    return abandoned;
   }
 
   /** @param isNew whether the directory was just created */
@@ -186,6 +184,7 @@ export class LogOpener {
       producerLimit: this.#options.producerLimit,
       writes: getOrInsert(this.#writes, home, () => new DiskWrites(clock)),
       journal: this.journalOf(home),
+      salvage: home.salvage,
       diskSpace: diskSpaces?.get(home.path),
       onCorruption: (from, to) => this.#options.onCorruption(topicPartition, from, to),
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),

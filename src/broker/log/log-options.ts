@@ -10,6 +10,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { DiskWrites } from './appends/disk-writes.ts';
 import type { ProducerLimit } from './appends/producer-limit.ts';
 import type { DiskSpace } from './directories/disk-space.ts';
+import type { SalvageFiles } from './directories/salvage-files.ts';
 import type { Journal } from './journal/journal.ts';
 import type { LogConfig } from './log-config.ts';
 import type { IndexCache } from './segments/index-cache.ts';
@@ -97,6 +98,8 @@ export interface LogOptions {
    * segment.
    */
   readonly journal?: Journal;
+  /** The salvage files of the log directory. By default, the log keeps its own, as the metadata log does. */
+  readonly salvage?: SalvageFiles;
   /** Used to reject appends when the disk is nearly full. If omitted, the log can fill the disk. */
   readonly diskSpace?: DiskSpace | undefined;
   /** Called with the affected offset range when corruption is reported through `Log.reportCorruption`. */

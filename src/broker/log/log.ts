@@ -21,7 +21,8 @@ import { BackgroundFlush } from './background-flush.ts';
 import { CompactableLog } from './compaction/compactable-log.ts';
 import type { EpochEntry } from './directories/checkpoint-file.ts';
 import type { DiskSpace } from './directories/disk-space.ts';
-import { type Discard, DiscardedRecords } from './discarded-records.ts';
+import type { SalvageFile, SalvageFiles } from './directories/salvage-files.ts';
+import { type Discard, saveDiscarded } from './discarded-records.ts';
 import type { FetchData, ReadLimits } from './fetch-data.ts';
 import type { LogConfig } from './log-config.ts';
 import { type LoadedLog, loadLog } from './log-loader.ts';
@@ -54,7 +55,6 @@ export class Log {
   readonly topicPartition: TopicPartition;
   readonly compactable: CompactableLog;
   readonly tiered: TieredLog;
-  readonly discarded: DiscardedRecords;
   readonly backgroundFlush: BackgroundFlush;
   /** Whether startup found corruption. The replica then cannot be considered in sync, even after a clean shutdown. */
   readonly hasLostRecords: boolean;
@@ -64,6 +64,7 @@ export class Log {
   readonly wasFlushedAtStartup: boolean;
   readonly #options: LogOptions;
   readonly #state: LogState;
+  readonly #salvage: SalvageFiles;
   readonly #appender: Appender;
   readonly timeBudget: TimeBudget;
   readonly #reader: LogReader;
@@ -107,7 +108,7 @@ export class Log {
       (offset) => this.reportCorruption(offset),
     );
     this.#shortener = new LogShortener(this.#state, options);
-    this.discarded = new DiscardedRecords(this.#state, options, loaded.fileNames, (run) => this.#alone('repair', run));
+    this.#salvage = loaded.salvage;
 
     const writes = options.writes ?? new DiskWrites(options.clock);
     this.#queue = new WorkQueue<PendingAppend>((appends) => this.#appender.appendAll(appends), writes.schedule);
@@ -203,6 +204,11 @@ export class Log {
    */
   get truncations(): number {
     return this.#state.truncations;
+  }
+
+  /** The partition's salvage files in this log's log directory. */
+  get salvageFiles(): readonly SalvageFile[] {
+    return this.#salvage.of({ topicId: this.topicId, partition: this.topicPartition.partition });
   }
 
   get holes(): Pick<Holes, 'isEmpty' | 'from' | 'ahead' | 'forgetAccepted'> {
@@ -475,14 +481,14 @@ export class Log {
 
   /**
    * Removes all records at or above `offset`, including the whole batch that contains it.
-   * @param discard if given, the records are first saved to a file (see `DiscardedRecords.save`)
+   * @param discard if given, the records are first saved to a file (see `saveDiscarded`)
    * @param minEnd if the remaining batches end below `offset`, the log ends with them, but not below this offset
    */
   truncateTo(offset: number, discard?: Discard, minEnd = offset): Promise<void> {
     return this.#alone('truncate', async () => {
       await this.#shortener.verifyCut(offset);
       const end = await this.#shortener.endAfterCut(offset, minEnd);
-      if (discard !== undefined) await this.discarded.save(end, discard);
+      if (discard !== undefined) await saveDiscarded(this.#state, this.#options, this.#salvage, end, discard);
       await this.#shortener.truncateTo(end);
     });
   }
@@ -729,14 +735,6 @@ export class Log {
     const later = epochs.entries.filter(({ startOffset }) => startOffset >= log.logEndOffset);
     for (const { epoch, startOffset } of [...inherited, ...later]) epochs.assign(epoch, startOffset);
     epochs.truncateFromStart(logStartOffset);
-  }
-
-  /** Copies the salvage files of a log that this one replaces. If that log is unreadable, this one stays online. */
-  inheritDiscarded(log: Log): Promise<void> {
-    return this.#queue.alone(async () => {
-      if (this.isClosed) throw this.#state.refusal();
-      await this.discarded.inherit(log.discarded);
-    });
   }
 
   /** Takes over the transactions that were verified for the log that this one replaces, but have no record yet. */

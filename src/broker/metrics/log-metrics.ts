@@ -1,5 +1,5 @@
 import { counter, gauge, type MetricFamily, type Sample } from '../../common/metrics/metric-family.ts';
-import { logsWithLostRecords } from '../health/data-safety.ts';
+import { partitionsOf } from '../health/data-safety.ts';
 import { partitionFaults } from '../health/partition-faults.ts';
 import type { Log } from '../log/log.ts';
 import type { ObservedParts } from './observed-parts.ts';
@@ -60,7 +60,7 @@ export function logMetrics({
     gauge(
       'samsa_log_partitions_with_lost_records',
       'Partitions with salvage files of truncated records that may have been acknowledged',
-      logsWithLostRecords({ logs }).length,
+      partitionsOf(logs.lostFiles()).length,
     ),
     gauge(
       'samsa_clock_jump_seconds',

@@ -88,7 +88,6 @@ export class LogDirMoves {
       const copy = new LogCopy({ from, to, signal, throttle: (bytes) => this.#spend(bytes, signal) });
       await copy.approach();
       // Copy most of the records before the swap, so that appends are blocked only while the last few are copied.
-      await to.inheritDiscarded(from);
       await to.flush();
       await copy.approach();
       await logs.futures.swap(tp, {

@@ -3,7 +3,7 @@ import { DiskFullError } from '../../../src/broker/log/directories/disk-space.ts
 import { Follower } from '../../../src/broker/replication/follower.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
-import { append, batch, DIRECTORY, openLog, values } from './fixture.ts';
+import { append, batch, DIRECTORY, openLog, salvagePath, values } from './fixture.ts';
 
 const LOSS = { reason: 'of a test', isLoss: true };
 
@@ -12,15 +12,15 @@ async function filled(fs = new MemoryFileSystem()) {
   const bench = await openLog({ segmentBytes: 150 }, { fs });
   for (const value of values('v', 6)) await append(bench.log, batch([value]));
   await bench.log.flush();
-  const all = () => Buffer.concat(namesIn(fs, /\.log$/).map((name) => fs.startup.readFile(`${DIRECTORY}/${name}`)!));
+  const all = () => Buffer.concat(pathsIn(fs, /\.log$/).map((path) => fs.startup.readFile(path)!));
   return { ...bench, bytes: all(), all };
 }
 
-function namesIn(fs: MemoryFileSystem, pattern: RegExp): string[] {
-  return fs.startup
-    .list(DIRECTORY)
-    .flatMap(({ name }) => (pattern.test(name) ? name : []))
-    .sort();
+function pathsIn(fs: MemoryFileSystem, pattern: RegExp): string[] {
+  const paths = ['/data', DIRECTORY].flatMap((directory) =>
+    fs.startup.list(directory).map(({ name }) => `${directory}/${name}`),
+  );
+  return paths.filter((path) => pattern.test(path)).sort();
 }
 
 it('before a follower truncates committed records to match its leader, it saves them to disk, in one file per segment', async () => {
@@ -30,8 +30,8 @@ it('before a follower truncates committed records to match its leader, it saves 
     logStartOffset: 0,
     logEndOffset: 1,
   });
-  const paths = [1, 2, 4].map((offset) => `${DIRECTORY}/0000000000000000000${offset}.log.salvage`);
-  expect([log.logEndOffset, log.discarded.lostFiles]).toEqual([1, paths]);
+  const paths = [1, 2, 4].map((offset) => salvagePath(offset, 'lost'));
+  expect([log.logEndOffset, log.salvageFiles.map(({ path }) => path)]).toEqual([1, paths]);
   expect(Buffer.concat(paths.map((path) => fs.startup.readFile(path)!))).toEqual(bytes.subarray(bytes.length / 6));
 });
 
@@ -43,9 +43,7 @@ it('if the power fails at any step of a truncation, every record is still either
     await log.truncateTo(1, LOSS).catch(() => {});
     isDone = !fs.isPoweredOff;
     fs.crash();
-    const left = Buffer.concat(
-      namesIn(fs, /\.(log|salvage)$/).map((name) => fs.startup.readFile(`${DIRECTORY}/${name}`)!),
-    );
+    const left = Buffer.concat(pathsIn(fs, /\.(log|salvage)$/).map((path) => fs.startup.readFile(path)!));
     const size = bytes.length / 6;
     const missing = [0, 1, 2, 3, 4, 5].filter((at) => !left.includes(bytes.subarray(at * size, (at + 1) * size)));
     expect({ steps, missing }).toEqual({ steps, missing: [] });
@@ -58,9 +56,9 @@ it('a full disk prevents the truncation of committed records, which must be save
   // Leave enough disk space to save only the first of the three files.
   fs.capacityBytes -= (await fs.space(DIRECTORY)).usableBytes - 100;
   await expect(log.truncateTo(1, LOSS)).rejects.toThrow(DiskFullError);
-  expect([log.isOffline, log.logEndOffset, all(), namesIn(fs, /salvage/)]).toEqual([false, 6, bytes, []]);
+  expect([log.isOffline, log.logEndOffset, all(), pathsIn(fs, /salvage/)]).toEqual([false, 6, bytes, []]);
   await log.truncateTo(1, { ...LOSS, isLoss: false });
-  expect([log.logEndOffset, namesIn(fs, /salvage/)]).toEqual([1, []]);
+  expect([log.logEndOffset, pathsIn(fs, /salvage/)]).toEqual([1, []]);
 });
 
 it.each([
@@ -81,12 +79,3 @@ it.each([
     expect([log.isOffline, log.logEndOffset]).toEqual([false, end]);
   },
 );
-
-it('saved records expire only while the replica is in the ISR', async () => {
-  const { log, fs } = await filled(new MemoryFileSystem({ now: () => 0 }));
-  await log.truncateTo(5, { ...LOSS, isLoss: false });
-  await log.discarded.expire(false);
-  expect(namesIn(fs, /salvage/)).toHaveLength(1);
-  await log.discarded.expire(true);
-  expect(namesIn(fs, /salvage/)).toEqual([]);
-});

@@ -3,6 +3,7 @@ import { expect } from 'vitest';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
+import { SalvageFiles } from '../../../src/broker/log/directories/salvage-files.ts';
 import { type AppendOrigin, type Isolation, Log, type LogOptions } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
 import type { FileSystem } from '../../../src/common/platform/files/file-system.ts';
@@ -14,6 +15,10 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 export const TOPIC_ID = '7FPpPkkETgKu4FkSwtEJ3g';
 export const DIRECTORY = '/data/orders-0';
 export const NOW = 1_700_000_000_000;
+
+export function salvagePath(offset: number, kind = 'spare', logDir = '/data'): string {
+  return `${logDir}/${String(offset).padStart(20, '0')}.${TOPIC_ID}.0.${kind}.log.salvage`;
+}
 
 export interface Bench {
   readonly fs: MemoryFileSystem;
@@ -38,6 +43,7 @@ export async function openLog(
       config: { ...defaultLogConfig, ...config },
       clock,
       logger: silentLogger,
+      salvage: new SalvageFiles(fs, '/data').load(),
       ...options,
       fs,
       ...more,

@@ -2,11 +2,22 @@
 import { expect, it } from 'vitest';
 import { dataSafetyProblems } from '../../../src/broker/health/data-safety.ts';
 import { LogCopy } from '../../../src/broker/log/directories/log-copy.ts';
-import type { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import type { LogManager, LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
-import { append, batch, drain, marker, NOW, produced, randomLatency, values, valuesIn } from './fixture.ts';
+import {
+  append,
+  batch,
+  drain,
+  marker,
+  NOW,
+  produced,
+  randomLatency,
+  salvagePath,
+  values,
+  valuesIn,
+} from './fixture.ts';
 import { commit, DURABLE, open, SIZE, start, TP } from './restarts.ts';
 
 const TWO_DISKS = { dirs: ['/data', '/other'] };
@@ -291,29 +302,30 @@ it('new records do not count as flushed after recovery has truncated a log below
   expect((await start(fs)).log.recoveryPoint).toBeLessThanOrEqual(2);
 });
 
-const SAVED = 'orders-0/00000000000000000001.log.salvage';
-
 /** Starts with a log on the first of two disks that has saved its truncated record `cut` to a file. */
-async function startTruncated(fs: MemoryFileSystem, isLoss = false) {
-  const started = await start(fs, {}, TWO_DISKS);
+async function startTruncated(fs: MemoryFileSystem, isLoss = false, options: Partial<LogManagerOptions> = {}) {
+  const started = await start(fs, {}, { ...TWO_DISKS, ...options });
   await commit(started.log, ['kept', 'cut']);
   await started.log.truncateTo(1, { reason: 'of a test', isLoss });
-  if (!isLoss) await fs.setModifiedMs(`/data/${SAVED}`, 1000);
+  if (!isLoss) await fs.setModifiedMs(salvagePath(1), 1000);
   return started;
 }
 
-function savedIn(fs: MemoryFileSystem, { directory }: Log): string[] {
-  const names = fs.startup.list(directory).filter(({ name }) => name.includes('.salvage'));
-  return names.map(({ name }) => String(fs.startup.readFile(`${directory}/${name}`)));
+function savedIn({ startup }: MemoryFileSystem): string[] {
+  const paths = TWO_DISKS.dirs.flatMap((logDir) => startup.list(logDir).map(({ name }) => `${logDir}/${name}`));
+  return paths.filter((path) => path.includes('.salvage')).map((path) => String(startup.readFile(path)));
 }
 
 it('a move keeps truncated records, which still expire by their age and only in the ISR', async () => {
   const fs = new MemoryFileSystem({ now: () => NOW });
-  const log = await move((await startTruncated(fs)).logs);
-  await log.discarded.expire(false);
-  expect(savedIn(fs, log)).toEqual([expect.stringContaining('cut')]);
-  await log.discarded.expire(true);
-  expect(savedIn(fs, log)).toEqual([]);
+  let isInSync = false;
+  const { logs } = await startTruncated(fs, false, { isInSync: () => isInSync });
+  await move(logs);
+  await logs.checkSavedFiles();
+  expect(savedIn(fs)).toEqual([expect.stringContaining('cut')]);
+  isInSync = true;
+  await logs.checkSavedFiles();
+  expect(savedIn(fs)).toEqual([]);
 });
 
 it('truncated records survive a power failure at any step of a move', async () => {
@@ -325,21 +337,9 @@ it('truncated records survive a power failure at any step of a move', async () =
     isDone = !fs.isPoweredOff;
     fs.crash();
     const again = await start(fs, {}, TWO_DISKS);
-    const log = again.log.directory.startsWith('/other') ? again.log : await move(again.logs);
-    expect(savedIn(fs, log), `step ${step}`).toContainEqual(expect.stringContaining('cut'));
+    if (!again.log.directory.startsWith('/other')) await move(again.logs);
+    expect(savedIn(fs), `step ${step}`).toContainEqual(expect.stringContaining('cut'));
   }
-});
-
-it.each([
-  ['write', 'ENOSPC'],
-  ['read', 'EIO'],
-] as const)('a move that cannot %s truncated records fails, and can be repeated', async (operation, code) => {
-  const fs = new MemoryFileSystem();
-  const { logs, log } = await startTruncated(fs);
-  fs.inject({ operation, code, path: /salvage/, times: 1 });
-  await expect(move(logs)).rejects.toThrow(code);
-  expect([logs.get(TP) === log, logs.directories().some(({ isOffline }) => isOffline)]).toEqual([true, false]);
-  expect(savedIn(fs, await move(logs))).toEqual([expect.stringContaining('cut')]);
 });
 
 it('the removal of a duplicate log keeps its truncated records', async () => {
@@ -349,9 +349,9 @@ it('the removal of a duplicate log keeps its truncated records', async () => {
   for (const { name } of await fs.list('/data/orders-0')) {
     await fs.writeFile(`/other/orders-0/${name}`, await fs.readFile(`/data/orders-0/${name}`));
   }
-  await fs.writeFile(`/other/${SAVED}`, 'only copy');
-  const { log } = await start(fs, {}, TWO_DISKS);
-  expect(savedIn(fs, log)).toEqual([expect.stringContaining('cut'), 'only copy']);
+  await fs.writeFile(salvagePath(1, 'spare', '/other'), 'only copy');
+  await start(fs, {}, TWO_DISKS);
+  expect(savedIn(fs)).toEqual([expect.stringContaining('cut'), 'only copy']);
 });
 
 it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(

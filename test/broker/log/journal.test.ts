@@ -20,7 +20,7 @@ import { seededRandom } from '../../../src/common/platform/random.ts';
 import { adviceLine } from '../../../src/common/text/advice.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { append, batch, drain, NOW, TOPIC_ID, values, valuesIn } from './fixture.ts';
+import { append, batch, drain, NOW, salvagePath, TOPIC_ID, values, valuesIn } from './fixture.ts';
 import { HeldFileSystem } from './held-writes.ts';
 
 const TP = { topic: 'orders', partition: 0 };
@@ -459,7 +459,7 @@ describe('journal replay', () => {
     const rot = async () => machine.overwrite(JOURNAL, await machine.find('rotten'), Buffer.from('R'));
     expect(await machine.reboot(rot)).toEqual(['a']);
     expect(machine.lines.join()).toMatch(/part of the journal is corrupt/);
-    expect(String(await machine.fs.readFile('/data/orders-0/00000000000000000002.log.salvage'))).toContain('after');
+    expect(String(await machine.fs.readFile(salvagePath(2, 'lost')))).toContain('after');
   });
 
   it('keeps a corrupt journal file on disk, and reports it until the operator deletes it', async () => {
@@ -541,7 +541,7 @@ describe('journal replay', () => {
     await write(await machine.start(), 'a', 'b', 'c');
     await machine.reboot(() => fs.rename('/data/orders-0', '/moved'));
     // `reboot` has re-created the log.
-    const kept = '/data/00000000000000000000.log.salvage';
+    const kept = salvagePath(0, 'lost');
     expect([...batches(await fs.readFile(kept))].map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 2]);
     expect(machine.findings).toEqual([expect.stringContaining(`samsa dump-log --print-data-log ${kept}`)]);
     expect(machine.problems).toEqual([expect.stringContaining('.log.salvage')]);
@@ -557,7 +557,7 @@ describe('journal replay', () => {
     fs.crash();
     await fs.rename('/data/orders-0', '/moved');
     await machine.start({}, false);
-    const kept = await fs.readFile('/data/orders-0/00000000000000000000.log.salvage');
+    const kept = await fs.readFile(salvagePath(0));
     expect([...batches(kept)].map(({ baseOffset }) => baseOffset)).toEqual([0, 1, 2]);
     expect(machine.problems).toEqual([]);
     expect([await machine.reboot(), machine.problems]).toEqual([[], []]);
@@ -572,7 +572,7 @@ describe('journal replay', () => {
     await fs.rename('/data/orders-0', '/moved');
     const configFor = () => defaultLogConfig;
     const without = await LogManager.open({ dirs: ['/data'], fs, clock, logger: silentLogger, configFor, topicName });
-    expect(without.orphanedFiles()).toEqual([expect.stringMatching(/\.log\.salvage$/)]);
+    expect(without.lostFiles()).toMatchObject([{ offset: 0, topicPartition: TP }]);
     await without.close();
 
     await fs.rename('/moved', '/data/orders-0');
@@ -623,8 +623,8 @@ describe('journal replay', () => {
       await fs.rename(JOURNAL, '/ignored');
       await change(await machine.start({ largeAppendBytes: 0 }), machine);
       expect(await machine.reboot(() => fs.rename('/ignored', JOURNAL))).toEqual(expected);
-      const [lost] = machine.logs.get(TP)!.discarded.lostFiles;
-      expect(String(await fs.readFile(lost!))).toMatch(/b.*c/s);
+      const [lost] = machine.logs.lostFiles();
+      expect(String(await fs.readFile(lost!.path))).toMatch(/b.*c/s);
     },
   );
 });

@@ -28,7 +28,8 @@ async function recover(...parts: Buffer[]) {
   await fs.writeFile(PATH, Buffer.concat([FIRST, ...parts]));
   const again = await reopen({ keptWrites: true });
   const offsets = (await readAll(again)).map(([offset]) => offset);
-  const kept = (await fs.list(DIRECTORY)).flatMap(({ name }) => /[1-9]\d*\.log\.\w+$/.exec(name) ?? []).sort();
+  const holes = (await fs.list(DIRECTORY)).flatMap(({ name }) => /[1-9]\d*\.log\.\w+$/.exec(name) ?? []);
+  const kept = [...holes, ...again.salvageFiles.map(({ offset }) => `${offset}.log.salvage`)].sort();
   await again.abandon();
   return { offsets, end: again.logEndOffset, kept };
 }

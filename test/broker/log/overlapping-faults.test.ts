@@ -445,27 +445,6 @@ it('a move that has no space to save what its damaged source lacks does not prev
   expect(await fs.readFile(`${future}/00000000000000000000.log`)).toEqual(Buffer.concat([at(0, 0), at(1, 0)]));
 });
 
-it('startup does not complete a move whose salvage files cannot be copied', async () => {
-  const { fs } = newDisk();
-  const dirs = ['/data', '/other'];
-  for (const dir of dirs) {
-    const { logs, log } = await start(fs, {}, { dirs: [dir] });
-    await commit(log, ['a']);
-    await logs.close();
-  }
-  await fs.rename('/other/orders-0', `/other/orders-0.${'a'.repeat(32)}-future`);
-  await fs.writeFile(`${FIRST_SEGMENT}.salvage`, batch(['discarded']));
-  const options = { dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])), assignedDirectory: () => '/other' };
-
-  const heal = fs.inject({ operation: 'write', path: /^\/other.*\.salvage/, code: 'ENOSPC' });
-  const { logs, log } = await start(fs, {}, options);
-  expect([log.directory, await fs.exists(`${FIRST_SEGMENT}.salvage`)]).toEqual([DIRECTORY, true]);
-  await logs.close();
-
-  heal();
-  expect((await start(fs, {}, options)).log.directory).toBe('/other/orders-0');
-});
-
 it('a log that lost flushed records is closed again if its recovery point cannot be lowered', async () => {
   const { fs, shorten } = newDisk();
   const first = await start(fs);

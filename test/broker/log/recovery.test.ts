@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { isTried } from '../../support/long.ts';
-import { append, batch, DIRECTORY, marker, openLog, produced, readAll, values } from './fixture.ts';
+import { append, batch, DIRECTORY, marker, openLog, produced, readAll, salvagePath, values } from './fixture.ts';
 
 const LAST = `${DIRECTORY}/00000000000000000000.log`;
 
@@ -289,7 +289,7 @@ describe('recovery', () => {
           expect(await readAll(log)).toEqual(left);
           expect(log.logEndOffset).toBe(RECORDS);
           expect(log.damagedFrom).toBe(lost);
-          const kept = await fs.readFile(`${DIRECTORY}/${String(lost).padStart(20, '0')}.log.salvage`);
+          const kept = await fs.readFile(salvagePath(lost));
           expect(kept).toEqual(damaged.subarray(index * size, (index + 1) * size));
           // The repaired log behaves normally, even when it is reopened after a power failure.
           await append(log, batch(['next']));
@@ -420,9 +420,9 @@ describe('recovery', () => {
     bytes.fill(0, size, size * 2);
     await fs.writeFile(LAST, bytes);
     expect((await reopen()).logEndOffset).toBe(1);
-    expect(await fs.readFile(`${DIRECTORY}/00000000000000000001.log.salvage`)).toEqual(bytes.subarray(size, size * 2));
-    expect(await fs.readFile(`${DIRECTORY}/00000000000000000002.log.salvage`)).toEqual(bytes.subarray(size * 2));
-    expect(await fs.readFile(`${DIRECTORY}/00000000000000000003.log.salvage`)).toEqual(next);
+    expect(await fs.readFile(salvagePath(1))).toEqual(bytes.subarray(size, size * 2));
+    expect(await fs.readFile(salvagePath(2))).toEqual(bytes.subarray(size * 2));
+    expect(await fs.readFile(salvagePath(3))).toEqual(next);
   });
 });
 
@@ -441,7 +441,7 @@ describe('the base offset of the last batch, which has no checksum,', () => {
     await fs.writeFile(LAST, bytes);
     const again = await reopen(options);
     expect([again.logEndOffset, again.hasLostRecords]).toEqual([2, true]);
-    expect(await fs.readFile(`${DIRECTORY}/00000000000000000002.log.salvage`)).toEqual(bytes.subarray(position));
+    expect(await fs.readFile(salvagePath(2))).toEqual(bytes.subarray(position));
   });
 
   it.each([

@@ -17,7 +17,7 @@ import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
 import { abortedBetween } from '../../support/aborted.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { append, batch, marker, NOW, produced, readAll, TOPIC_ID, values } from './fixture.ts';
+import { append, batch, marker, NOW, produced, readAll, salvagePath, TOPIC_ID, values } from './fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const SIZE = batch(['v0']).length;
@@ -594,7 +594,7 @@ it.each([
   await fs.writeFile(segment(4), bytes);
   fs.remount();
   expect((await open(config)).get(ORDERS)).toMatchObject({ logEndOffset, damagedFrom });
-  expect(await fs.readFile(`${segment(5)}.salvage`)).toEqual(bytes.subarray(SIZE, 2 * SIZE));
+  expect(await fs.readFile(salvagePath(5, 'spare', '/a'))).toEqual(bytes.subarray(SIZE, 2 * SIZE));
 });
 
 describe('a second copy of a log', () => {

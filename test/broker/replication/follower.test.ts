@@ -54,7 +54,7 @@ describe('a follower', () => {
         logStartOffset: 0,
         divergingEpoch,
       });
-      expect([log.logEndOffset, log.discarded.isEmpty, log.discarded.lostFiles.length > 0]).toEqual([1, false, isLoss]);
+      expect([log.logEndOffset, log.salvageFiles.map(({ kind }) => kind)]).toEqual([1, [isLoss ? 'lost' : 'spare']]);
     },
   );
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { append, batch, readAll, TOPIC_ID } from '../log/fixture.ts';
+import { append, batch, readAll, salvagePath, TOPIC_ID } from '../log/fixture.ts';
 import { beginSlowly, config, IDS, Lives, ORDERS, turn, valuesOf, write } from './lives.ts';
 
 describe('a move to another log directory', () => {
@@ -234,7 +234,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
     await lives.begin();
     expect(lives.log.damagedFrom).toBe(1);
-    expect(String(await lives.fs.readFile(`/b/orders-0/${'1'.padStart(20, '0')}.log.salvage`))).toContain('wrong');
+    expect(String(await lives.fs.readFile(salvagePath(1, 'spare', '/a')))).toContain('wrong');
     await lives.logs.close();
   });
 

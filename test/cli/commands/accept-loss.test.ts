@@ -160,7 +160,7 @@ describe('a corrupt batch without another copy', () => {
   });
 });
 
-it('accepting a loss deletes the saved records that health reports', async () => {
+it('accepting a loss deletes the saved records that health reports, also those of an earlier version', async () => {
   const { start, data, log } = await stopped();
   const saved = [log, data].map((directory) => join(directory, `${SEGMENT}.salvage`));
   fs.writeFileSync(join(log, '.samsa-loss'), '');
@@ -168,7 +168,7 @@ it('accepting a loss deletes the saved records that health reports', async () =>
   const samsa = await start();
   expect((await cli(samsa.port, ['cluster'])).stdout).toContain('samsa cluster accept-loss');
   await accept(samsa);
-  expect(saved.filter((path) => fs.existsSync(path))).toEqual([]);
+  expect(fs.readdirSync(data, { recursive: true }).filter((path) => path.includes('.salvage'))).toEqual([]);
   expect(await read(samsa)).toEqual(VALUES);
 });
 

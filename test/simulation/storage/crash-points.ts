@@ -3,13 +3,14 @@
  * an error in every file operation, and damage to every segment. The seed selects the workload and its
  * `Features`. Startup, recovery and shutdown are part of the workload.
  */
+
 import { basename, dirname } from 'node:path/posix';
 import { crc32 } from 'node:zlib';
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { NO_PARTITION } from '../../../protocol/samsa/broker-reports.ts';
 import { ACCEPT_LOSS } from '../../../protocol/samsa/schema/accept-loss.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
+import { topicIdIn } from '../../../src/broker/log/directories/found-logs.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
 import type { TierFactory } from '../../../src/broker/node/open-tier.ts';
 import { Tier } from '../../../src/broker/tier/tier.ts';
@@ -505,8 +506,6 @@ async function removeLog(seed: number, state: State, directory: string): Promise
   await restored.check();
   const [topic, partition] = basename(directory).split('-');
   await acceptLoss(removed, { topic: topic!, partition: Number(partition) });
-  // The log's entries in the journal were saved.
-  await acceptLoss(removed, NO_PARTITION);
   await removed.untilHealthy(true);
   await removed.checkNotAhead(basename(directory));
 }
@@ -606,10 +605,7 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
             await damaged.boot();
             if (copy !== undefined) await damaged.run(SETTLE_MS);
             // After a reboot, damage to an unflushed batch cannot be told from a lost write.
-            const isSalvaged =
-              state === reboot &&
-              !isDurable &&
-              disk.startup.list(dirname(path)).some(({ name }) => name.endsWith('.salvage'));
+            const isSalvaged = state === reboot && !isDurable && hasSalvageFile(disk, dirname(path));
             const excuses = { damaged: partition, ...(isSalvaged && { isSalvaged, lostUnflushed: true }) };
             await damaged.check(copy === undefined && !isDeletion ? excuses : {});
             if (isActive) await damaged.checkNotAhead(partition);
@@ -683,6 +679,11 @@ export async function runDamagedFiles(seed: number, stride = STRIDE): Promise<Fa
   }
   findings.throwIfAny();
   return { faults: { 'damaged files': checked } };
+}
+
+function hasSalvageFile(disk: MemoryFileSystem, directory: string): boolean {
+  const owner = `.${topicIdIn(disk, directory).topicId}.${directory.split('-').at(-1)}.`;
+  return disk.startup.list(dirname(directory)).some(({ name }) => name.includes(owner));
 }
 
 /** Whether losing a segment counts as a deletion. A tiered log's oldest records are not in its first segment. */

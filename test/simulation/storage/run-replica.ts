@@ -2,12 +2,14 @@
  * Drives one replica's log as a follower would, without a broker around it. That is cheap enough for dozens of crashes
  * per history, so it finds the bugs that need several in a row. Each startup is checked against a `ReplicaModel`.
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
 import { defaultCleanerConfig } from '../../../src/broker/log/compaction/log-cleaner.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import type { SalvageFile } from '../../../src/broker/log/directories/salvage-files.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
 import type { RemotePart } from '../../../src/broker/log/remote-part.ts';
@@ -174,6 +176,7 @@ class Replica extends World {
     this.#logs = await this.#open(this.#model.topicId);
     if (this.#fault !== undefined) return;
     await this.#create();
+    const saved: SalvageFile[] = [];
     this.#moves = new LogDirMoves({
       logs: this.#logs,
       replicas: NO_REPLICAS,
@@ -181,7 +184,7 @@ class Replica extends World {
       logger: loggerOf(this),
       maxBytesPerSecond: () => 20_000,
       assign: async ({ topicId, directoryId }) => {
-        this.#checkSavedRecords();
+        saved.push(...(this.#logs.get(PLACE)?.salvageFiles ?? []));
         // The move of a deleted topic's log does not assign the new topic's.
         if (topicId !== this.#model.topicId) return;
         this.#assigned = directoryId;
@@ -197,6 +200,7 @@ class Replica extends World {
     this.#moves.resume();
     for (let left = this.pick([0, 3, 15, 30])!; left > 0 && this.#fault === undefined; left--) await this.#step();
     await this.#moves.stop();
+    this.#checkSavedRecords(saved);
     await this.#logs.close();
     const model = this.#model;
     if (this.#fault === undefined) {
@@ -204,21 +208,14 @@ class Replica extends World {
     }
   }
 
-  /** Before a future log takes over, it must have the records that recovery has saved next to the current log. */
-  #checkSavedRecords(): void {
-    const future = this.#logs.futures.get(PLACE)?.log;
-    if (future === undefined || this.#fault !== undefined || this.#logs.get(PLACE) === undefined) return;
+  /** The records that recovery had saved before a move must outlive the old log. */
+  #checkSavedRecords(saved: readonly SalvageFile[]): void {
+    if (this.#fault !== undefined) return;
     const { startup } = this.#machine.disk;
-    // Records that may have been acknowledged are not copied, because their directory outlives the move.
-    if (startup.readFile(`${this.#log.directory}/.samsa-loss`) !== null) return;
-    const savedBy = ({ directory }: Log): Buffer[] =>
-      startup
-        .list(directory)
-        .flatMap(({ name }) => (name.includes('.salvage') ? [startup.readFile(`${directory}/${name}`)!] : []));
-    // A file whose flush has failed may have turned into zeros since it was copied.
-    const saved = savedBy(this.#log).filter((bytes) => bytes.some((byte) => byte !== 0));
-    if (saved.every((bytes) => savedBy(future).some((copy) => copy.equals(bytes)))) return;
-    this.fail(new Violation('a move drops a salvage file'));
+    // A later loss renames a spare file.
+    const isKept = ({ path }: SalvageFile): boolean =>
+      [path, path.replace('.spare.', '.lost.')].some((each) => startup.readFile(each) !== null);
+    if (!saved.every(isKept)) this.fail(new Violation('a move drops a salvage file'));
   }
 
   #hasLogIn(logDir: string): boolean {

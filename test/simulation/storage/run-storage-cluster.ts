@@ -9,6 +9,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { topicIdIn } from '../../../src/broker/log/directories/found-logs.ts';
+import type { Log } from '../../../src/broker/log/log.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
@@ -39,12 +40,16 @@ const HEAD_CHECK_MS = 5500;
 const CLIENT = { 'request.timeout.ms': '2000', 'default.api.timeout.ms': '10000' };
 const CLUSTER_SETTINGS = { 'log.cleaner.enable': 'true', 'min.insync.replicas': '2' };
 
+const ownerOf = (salvagePath: string): string => salvagePath.split('.').slice(1, 3).join('.');
+
 class StorageCluster extends BrokerCluster {
   readonly #story = loggerOf(this);
   /** The names of the partitions that have had an unclean election. */
   readonly #electedUncleanly = new Set<unknown>();
   /** The salvage files whose records a follower has reported as lost. */
   readonly #reported = new Set<unknown>();
+  /** The partition names of those files, by topic ID and partition. */
+  readonly #lostLogs = new Map<string, unknown>();
   protected override readonly logger: Logger = {
     ...this.#story,
     info: (fields, message) => {
@@ -58,7 +63,10 @@ class StorageCluster extends BrokerCluster {
       if (/unclean (leader )?election/.test(message) && 'partition' in fields) {
         this.#electedUncleanly.add(fields.partition);
       }
-      if ('files' in fields && Array.isArray(fields.files)) for (const path of fields.files) this.#reported.add(path);
+      for (const path of 'files' in fields && Array.isArray(fields.files) ? fields.files : []) {
+        this.#reported.add(path);
+        if ('log' in fields) this.#lostLogs.set(ownerOf(path), fields.log);
+      }
       this.#story.warn(fields, message);
     },
     child: () => this.logger,
@@ -263,37 +271,32 @@ class StorageCluster extends BrokerCluster {
    * would. A file whose batches are still part of the log is a false alarm, and stays.
    */
   async dismissDivergedRecords({ machine: { disk }, broker }: Node): Promise<void> {
-    for (const { name, log } of broker.replicas.all()) {
-      for (const path of this.#electedUncleanly.has(name) ? log.discarded.lostFiles : []) {
-        // A loss also keeps the partition's other salvage files.
-        if (!this.#reported.has(path)) {
-          await this.finish(disk.remove(path).then(() => log.discarded.expire(false)));
-          continue;
-        }
-        const [first] = batches(disk.startup.readFile(path)!);
-        const { baseOffset, partitionLeaderEpoch } = first!;
-        // Use the highest epoch among the replicas. Compaction can remove the first batches of an epoch before a follower
-        // fetches them, so that the follower takes their offsets for the previous epoch.
-        const epochs = this.nodes.map((node) =>
-          node.broker.replicas.get(log.topicPartition).log.epochForOffset(baseOffset),
-        );
-        if (baseOffset < log.logEndOffset && Math.max(...epochs.map((epoch) => epoch ?? -1)) === partitionLeaderEpoch) {
-          continue;
-        }
-        this.tell(`the operator deletes ${path}`);
-        await this.finish(disk.remove(path).then(() => log.discarded.expire(false)));
-      }
+    const paths = LOG_DIRS.flatMap((logDir) => disk.startup.list(logDir).map(({ name }) => `${logDir}/${name}`));
+    let hasDeleted = false;
+    for (const path of paths.filter((each) => each.includes('.lost.log.salvage'))) {
+      const { name, log } =
+        [...broker.replicas.all()].find((each) => each.log.salvageFiles.some((file) => file.path === path)) ?? {};
+      // Such files stay behind when their log is moved or deleted.
+      if (!this.#electedUncleanly.has(name ?? this.#lostLogs.get(ownerOf(path)))) continue;
+      // A loss also marks the partition's earlier salvage files, which no follower has reported.
+      if (log !== undefined && this.#reported.has(path) && this.#isInLog(disk.startup.readFile(path)!, log)) continue;
+      this.tell(`the operator deletes ${path}`);
+      await this.finish(disk.remove(path));
+      hasDeleted = true;
     }
-    // Such files stay behind when their log is moved or deleted.
-    const orphans = LOG_DIRS.flatMap((logDir) =>
-      disk.startup
-        .list(logDir)
-        .filter(({ name }) => name.endsWith('-delete') && this.#electedUncleanly.has(name.split('.')[0]))
-        .flatMap(({ name }) => disk.startup.list(`${logDir}/${name}`).map((file) => `${logDir}/${name}/${file.name}`)),
-    ).filter((path) => path.includes('.log.salvage'));
-    for (const path of orphans) await this.finish(disk.remove(path));
     // Health notices the deletion within 10 seconds.
-    if (orphans.length > 0) await this.run(11_000);
+    if (hasDeleted) await this.run(11_000);
+  }
+
+  #isInLog(saved: Buffer, log: Log): boolean {
+    const [first] = batches(saved);
+    const { baseOffset, partitionLeaderEpoch } = first!;
+    // Use the highest epoch among the replicas. Compaction can remove the first batches of an epoch before a follower
+    // fetches them, so that the follower takes their offsets for the previous epoch.
+    const epochs = this.nodes.map((node) =>
+      node.broker.replicas.get(log.topicPartition).log.epochForOffset(baseOffset),
+    );
+    return baseOffset < log.logEndOffset && Math.max(...epochs.map((epoch) => epoch ?? -1)) === partitionLeaderEpoch;
   }
 
   /**

@@ -29,7 +29,8 @@ it('intact batches that the only replica has set aside are a warning, and the br
   const world = await afterPowerFailure(1, flipInFirstBatch);
   const text = expect.stringMatching(/set aside intact records.*orders-0/);
   // The corrupt batch and the intact ones are in separate files.
-  const commands = [{ command: 'samsa dump-log --print-data-log /data/orders-0/*.log.salvage*' }];
+  const { topicId } = world.leader().broker.replicas.get({ topic: 'orders', partition: 0 });
+  const commands = [{ command: `samsa dump-log --print-data-log /data/*.${topicId}.0.*.salvage*` }];
   expect(await findings(world)).toMatchObject([{ status: 'warning', text, commands }]);
   expect(world.leader().broker.problems()).toEqual([]);
 });

@@ -16,8 +16,8 @@ export const PARTITION_METADATA = 'partition.metadata';
 export const MANIFEST = '.samsa-manifest';
 export const OUTDATED_MANIFEST = `${MANIFEST}.outdated`;
 export const SEGMENT_CHECKPOINT = '.samsa-checkpoint';
-/** An empty file that marks the salvage files in its directory as possibly holding acknowledged records. */
-export const LOSS_MARKER = '.samsa-loss';
+/** In earlier versions, this empty file marked the salvage files in a partition directory as lost. */
+export const OLD_LOSS_MARKER = '.samsa-loss';
 export const LOG_INVENTORY = '.samsa-logs';
 
 const OFFSET_DIGITS = 20;
@@ -41,9 +41,11 @@ export function offsetOfHole(name: string): number | undefined {
   return offsetOfFile(name, '.log.damaged');
 }
 
-/** Whether a file has bytes that were removed from a log. A number is added to the name if it is taken. */
+/** See `salvage-files.ts`. Names from earlier versions have only the offset. */
+export const SALVAGE_NAME = /^(\d{20})(?:\.([\w-]+)\.(\d+)\.(spare|lost|\d+\.\d+))?\.log\.salvage(?:-\d+)?$/;
+
 export function isSalvage(name: string): boolean {
-  return /^\d{20}\.log\.salvage(-\d+)?$/.test(name);
+  return SALVAGE_NAME.test(name);
 }
 
 /**

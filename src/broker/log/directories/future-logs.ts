@@ -175,7 +175,7 @@ export class FutureLogs {
 
     if (current === undefined) {
       await this.#putInPlace(undefined, held);
-    } else if (isAssigned && contains(held.log, current.log) && (await inheritsDiscarded(held.log, current))) {
+    } else if (isAssigned && contains(held.log, current.log)) {
       const replace = async (): Promise<Log> => {
         await complete(current.log, held.log);
         await this.#putInPlace(current, held);
@@ -227,7 +227,6 @@ export class FutureLogs {
     const replace = async (): Promise<Log> => {
       await catchUp();
       const { log, home } = held;
-      await log.inheritDiscarded(current.log);
       await complete(current.log, log);
 
       try {
@@ -309,16 +308,6 @@ async function complete(from: Log, to: Log): Promise<void> {
   await to.inheritHoles(from);
   await to.flush();
   await to.saveManifest();
-}
-
-/** Whether the salvage files of the current log will survive it. If not, the resumed move reports the error. */
-async function inheritsDiscarded(future: Log, { log, home }: HeldLog): Promise<boolean> {
-  // Nothing is removed from an offline directory.
-  if (home.isOffline) return true;
-  return future.inheritDiscarded(log).then(
-    () => true,
-    () => false,
-  );
 }
 
 function copyState(from: Log, to: Log): void {

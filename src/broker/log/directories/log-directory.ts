@@ -1,16 +1,14 @@
-import { basename } from 'node:path';
 import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import { WriteBatch } from '../../../common/platform/files/write-batch.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { DAMAGED_JOURNAL_FILE, JOURNAL_FILE } from '../journal/format.ts';
-import { savedRunOf } from '../journal/saved-runs.ts';
-import { unusedSalvagePath } from '../recovery/salvage.ts';
+import { JOURNAL_FILE } from '../journal/format.ts';
 import { formatOffsets, isKafkasCheckpoint, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
 import { CLEAN_SHUTDOWN, formatCleanShutdown, NO_BROKER_EPOCH } from './clean-shutdown.ts';
 import { endSession, epochOfSession, forgetEpoch, isSameSession, recordEpoch } from './disk-session.ts';
-import { isSalvage, LOG_INVENTORY, parseDirectoryName } from './file-names.ts';
+import { LOG_INVENTORY, parseDirectoryName } from './file-names.ts';
 import { LogInventory } from './log-inventory.ts';
+import { SalvageFiles } from './salvage-files.ts';
 
 const RECOVERY_POINTS = 'recovery-point-offset-checkpoint';
 export const HIGH_WATERMARKS = 'replication-offset-checkpoint';
@@ -57,6 +55,7 @@ export class LogDirectory {
   readonly path: string;
   readonly id: string | undefined;
   readonly inventory: LogInventory;
+  readonly salvage: SalvageFiles;
   readonly #fs: FileSystem;
   readonly #logger: Logger;
   readonly #lastWritten = new Map<string, string>();
@@ -86,11 +85,6 @@ export class LogDirectory {
   /** The `-stray` logs that have records, by path. */
   readonly straysWithRecords = new Map<string, StrayLog>();
   /**
-   * The paths of corrupt journals, and of the lost records of logs that were deleted or moved away.
-   * Only the operator deletes them.
-   */
-  readonly orphanedFiles = new Set<string>();
-  /**
    * The batch in which a graceful shutdown flushes many logs. `open` begins it, because `syncfs` on a later descriptor
    * would miss a failed writeback that another process has already seen (ADR 0221).
    */
@@ -107,6 +101,7 @@ export class LogDirectory {
     this.path = path;
     this.id = id;
     this.inventory = new LogInventory(fs, path);
+    this.salvage = new SalvageFiles(fs, path);
     this.#fs = fs;
     this.#logger = logger;
   }
@@ -256,29 +251,10 @@ export class LogDirectory {
   }
 
   /**
-   * Call this before a log is re-created. The journal entries of its predecessor become ordinary salvage files.
-   * @returns their paths
-   */
-  async abandonSavedRuns(topicId: string, partition: number): Promise<string[]> {
-    const abandoned: string[] = [];
-    for (const path of [...this.orphanedFiles]) {
-      const run = savedRunOf(basename(path));
-      if (run?.topicId !== topicId || run.partition !== partition || !(await this.#fs.exists(path))) continue;
-      const renamed = await unusedSalvagePath(this.#fs, this.path, run.offset);
-      await this.#fs.rename(path, renamed);
-      this.orphanedFiles.delete(path);
-      this.orphanedFiles.add(renamed);
-      abandoned.push(renamed);
-    }
-    return abandoned;
-  }
-
-  /**
    * Reads the checkpoints and the clean shutdown marker, then removes the marker. Returns the logs, and any directories
    * whose deletion was interrupted.
    */
   async open(): Promise<{ logs: TopicPartition[]; leftovers: string[] }> {
-    await this.#fs.makeDirectory(this.path);
     const entries = this.#fs.startup.list(this.path);
     // Without a batch, each log is flushed individually. A batch would miss a log that is linked from another disk.
     if (!entries.some(({ linkTo }) => linkTo === 'directory')) {
@@ -305,8 +281,6 @@ export class LogDirectory {
     const leftovers: string[] = [];
     for (const { name, isDirectory, linkTo = 'file' } of entries) {
       if (!isDirectory && linkTo === 'file') {
-        const isLeftover = name.startsWith(DAMAGED_JOURNAL_FILE) || isSalvage(name) || savedRunOf(name) !== undefined;
-        if (isLeftover) this.orphanedFiles.add(`${this.path}/${name}`);
         // Remove temporary files left by a crash.
         if (REPLACED.has(replacedBy(name))) await this.#fs.remove(`${this.path}/${name}`);
         continue;
@@ -340,11 +314,10 @@ export class LogDirectory {
     this.shutdownBatch = undefined;
   }
 
-  /** Removes the paths of files that no longer exist from `orphanedFiles` and `straysWithRecords`. */
-  async forgetDeletedFiles(): Promise<void> {
-    for (const paths of [this.orphanedFiles, this.straysWithRecords]) {
-      for (const path of paths.keys()) if (!(await this.#fs.exists(path))) paths.delete(path);
-    }
+  /** Forgets the `straysWithRecords` that the operator has deleted. */
+  async forgetDeletedStrays(): Promise<void> {
+    const strays = this.straysWithRecords;
+    for (const path of strays.keys()) if (!(await this.#fs.exists(path))) strays.delete(path);
   }
 
   /**

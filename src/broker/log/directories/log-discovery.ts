@@ -106,11 +106,14 @@ export class LogDiscovery {
 
   async #loadHome(home: LogDirectory): Promise<void> {
     const { tasks, fs, logger, parallelism, topicId, topicName, wasDeleted } = this.#options;
-    await replayJournal({ directory: home.path, fs, logger, replayedTo: home.replayedTo, topicName, wasDeleted });
+    const { path, salvage, replayedTo } = home;
+    await fs.makeDirectory(path);
+    salvage.load();
+    await replayJournal({ directory: path, fs, logger, salvage, replayedTo, topicName, wasDeleted });
     const { logs, leftovers } = await home.open();
     home.loadInventory((topic) => topicId?.(topic));
     for (const directory of leftovers) {
-      tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, home.orphanedFiles, logger));
+      tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, home.salvage, logger));
     }
     await inParallel(logs, home.wasCleanlyClosed ? 1 : parallelism, (tp) => this.#loadOne(tp, home));
   }
@@ -201,7 +204,7 @@ export class LogDiscovery {
     const { logs, remover, tasks, fs, logger, topicName, assignedDirectory } = this.#options;
     const topicId = await this.#topicIdIn(directory);
     if (topicId === DELETED_TOPIC_ID) {
-      tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, home.orphanedFiles, logger));
+      tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, home.salvage, logger));
       return;
     }
     const topicPartition = { topic: topicName?.(topicId) ?? '', partition };
@@ -306,11 +309,7 @@ export class LogDiscovery {
 
   /** Removes a duplicate log, once the log that replaces it is durable. */
   async #keepOnly(kept: HeldLog, spare: HeldLog): Promise<HeldLog> {
-    const complete = async (): Promise<void> => {
-      await kept.log.inheritDiscarded(spare.log);
-      await kept.log.flush();
-    };
-    if (!(await this.#beforeLeaving(spare, complete))) return kept;
+    if (!(await this.#beforeLeaving(spare, () => kept.log.flush()))) return kept;
     await this.#options.remover.remove(spare);
     await spare.home.forget([spare.log.topicPartition]);
     return kept;
@@ -337,7 +336,7 @@ export class LogDiscovery {
     const topicId = await this.#topicIdIn(directory, topicPartition);
     if (topicId === ZERO_UUID || this.#isStray(topicId)) {
       tasks.start('removing the future replica of a deleted log', () =>
-        removeLogFiles(fs, directory, home.orphanedFiles, logger),
+        removeLogFiles(fs, directory, home.salvage, logger),
       );
       return;
     }

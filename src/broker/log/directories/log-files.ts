@@ -10,13 +10,14 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import {
   isSalvage,
   LEADER_EPOCH_CHECKPOINT,
-  LOSS_MARKER,
   MANIFEST,
+  OLD_LOSS_MARKER,
   OUTDATED_MANIFEST,
   offsetOfHole,
   PARTITION_METADATA,
   SEGMENT_CHECKPOINT,
 } from './file-names.ts';
+import type { SalvageFiles } from './salvage-files.ts';
 
 const SEGMENT_FILE = /^\d{20}\.(log|index|timeindex|txnindex|snapshot)(\.(cleaned|swap|deleted))*$/;
 /**
@@ -28,7 +29,7 @@ const STATE_FILES: ReadonlySet<string> = new Set([
   PARTITION_METADATA,
   MANIFEST,
   OUTDATED_MANIFEST,
-  LOSS_MARKER,
+  OLD_LOSS_MARKER,
   SEGMENT_CHECKPOINT,
   'quorum-state',
 ]);
@@ -54,15 +55,11 @@ export function isLogFile(name: string): boolean {
 export function contentOf(fs: FileSystem, directory: string): 'log' | 'empty' | 'foreign' {
   const entries = fs.startup.list(directory);
   if (entries.length === 0) return 'empty';
-  return entries.some(({ name, isDirectory }) => !isDirectory && isLogFile(name)) ? 'log' : 'foreign';
+  return entries.some(isOwnEntry) ? 'log' : 'foreign';
 }
 
-/** Finds the broker's files, those with lost records, and those that are deleted with their log. */
-export function classify(entries: readonly DirectoryEntry[]) {
-  const own = entries.filter(({ name, isDirectory }) => !isDirectory && isLogFile(name));
-  const lost = own.some(({ name }) => name === LOSS_MARKER) ? own.filter(({ name }) => isSalvage(name)) : [];
-  const removable = lost.length === 0 ? own : own.filter(({ name }) => !isSalvage(name) && name !== LOSS_MARKER);
-  return { own, lost, removable };
+export function isOwnEntry({ name, isDirectory }: DirectoryEntry): boolean {
+  return !isDirectory && isLogFile(name);
 }
 
 /** Whether the directory has a segment that is not empty. */
@@ -72,14 +69,11 @@ export function hasRecords({ startup }: FileSystem, directory: string): boolean 
     .some(({ name }) => name.endsWith('.log') && startup.stat(`${directory}/${name}`).size > 0);
 }
 
-/**
- * Deletes a log's files, and also its directory unless it contains other files. Salvage files stay if they may be
- * the only copy of acknowledged records. Their paths are added to `orphanedFiles`.
- */
+/** Deletes a log's files, and also its directory unless it contains other files. */
 export async function removeLogFiles(
   fs: FileSystem,
   directory: string,
-  orphanedFiles: Set<string>,
+  salvage: SalvageFiles,
   logger: Logger,
 ): Promise<void> {
   const entries = await fs.list(directory).catch((error: unknown) => {
@@ -88,16 +82,18 @@ export async function removeLogFiles(
   });
   // The rename must be durable first. Otherwise a power failure could bring back a half-deleted log under its old name.
   if (entries.length > 0) await fs.syncDirectory(dirname(directory));
-  const { own, lost, removable } = classify(entries);
+  await salvage.migrate(
+    directory,
+    entries.map(({ name }) => name),
+  );
+  const own = entries.filter(isOwnEntry);
   // The target of a symbolic link is the operator's directory, so it stays.
   const isLink = await fs.isLink(directory);
-  if (removable.length === entries.length && !isLink) return fs.remove(directory);
-  for (const { name } of lost) orphanedFiles.add(`${directory}/${name}`);
-  for (const { name } of removable) await fs.remove(`${directory}/${name}`);
-  if (isLink && removable.length === own.length) return fs.remove(directory);
-  const kept =
-    removable.length < own.length
-      ? 'truncated records that may have been acknowledged (.log.salvage); delete it once they are recovered'
-      : 'files that the broker did not create';
-  logger.warn({ directory }, `keeping the directory of a deleted log, because it contains ${kept}`);
+  if (own.length === entries.length && !isLink) return fs.remove(directory);
+  for (const { name } of own) await fs.remove(`${directory}/${name}`);
+  if (isLink) return fs.remove(directory);
+  logger.warn(
+    { directory },
+    'keeping the directory of a deleted log, because it contains files that the broker did not create',
+  );
 }

@@ -12,6 +12,7 @@ import { InlineExecutor } from '../../../common/platform/workers/executor.ts';
 import { defaultCleanerConfig, LogCleaner } from '../compaction/log-cleaner.ts';
 import type { Log } from '../log.ts';
 import { type CorruptionListener, type HeldLog, LogOpener, logStarts, pathOf, recoveryPoints } from '../log-opener.ts';
+import { expiryNow } from '../log-options.ts';
 import type { Segment } from '../segments/segment.ts';
 import { NO_BROKER_EPOCH } from './clean-shutdown.ts';
 import { closeLogs } from './close-logs.ts';
@@ -24,6 +25,7 @@ import { removeLogFiles } from './log-files.ts';
 import { defaultIntervals, type LogManagerOptions } from './log-manager-options.ts';
 import { LogRemover } from './log-remover.ts';
 import { NameQueue } from './name-queue.ts';
+import { ownerKey, type SalvageFile, type SalvageOwner } from './salvage-files.ts';
 
 export type { LogManagerOptions } from './log-manager-options.ts';
 
@@ -35,6 +37,12 @@ export interface DescribedDirectory {
   readonly logs: readonly Log[];
   /** Future logs that are being copied from other directories. */
   readonly futures: readonly Log[];
+}
+
+export interface LostFile extends SalvageFile {
+  /** Undefined if the file has no owner, or the metadata does not have its topic. */
+  readonly topicPartition: TopicPartition | undefined;
+  readonly remove: () => Promise<void>;
 }
 
 const DEFAULT_PARALLELISM = 4;
@@ -53,6 +61,8 @@ const TRIM_INTERVAL_MS = 10_000;
  * file for up to this long after the operator has deleted it.
  */
 const DISCARDED_CHECK_INTERVAL_MS = 10_000;
+/** Spare salvage files are deleted at this age, or after `retention.ms` if that is shorter. */
+const MAX_SPARE_AGE_MS = 7 * 24 * 60 * 60 * 1000;
 /** The most logs that one background flush covers. Their pauses add up to half of its interval. */
 const MAX_BACKGROUND_FLUSHES = 1000;
 const WRITE_BACK_INTERVAL_MS = 1000;
@@ -207,15 +217,16 @@ export class LogManager {
     return this.#directories.all.some(({ inventory }) => inventory.has(partitionName(tp), topicId));
   }
 
-  /** The paths of the corrupt journals and of the lost records that belong to no current log. */
-  orphanedFiles(): string[] {
-    return this.#directories.all.flatMap((home) => [...home.orphanedFiles]);
-  }
-
-  /** Deletes one of the `orphanedFiles`, or a log's salvage file. */
-  async removeSaved(path: string): Promise<void> {
-    await this.#fs.remove(path);
-    await this.#checkSavedFiles();
+  /** The salvage files that may have the only copy of acknowledged records, and the corrupt journals. */
+  lostFiles(): LostFile[] {
+    return this.#directories.all.flatMap(({ salvage }) =>
+      salvage.all.flatMap((file) => {
+        if (file.kind === 'spare') return [];
+        const topic = file.owner && this.#options.topicName?.(file.owner.topicId);
+        const topicPartition = topic === undefined ? undefined : { topic, partition: file.owner!.partition };
+        return { ...file, topicPartition, remove: () => salvage.remove(file) };
+      }),
+    );
   }
 
   /** The logs that were set aside with records. */
@@ -229,7 +240,7 @@ export class LogManager {
     if (home === undefined) return;
     // If its rename was refused, a new log may have taken its place.
     const isInUse = [...this.all()].some((log) => log.directory === directory);
-    if (!isInUse) await removeLogFiles(this.#fs, directory, home.orphanedFiles, this.#logger);
+    if (!isInUse) await removeLogFiles(this.#fs, directory, home.salvage, this.#logger);
     home.straysWithRecords.delete(directory);
   }
 
@@ -330,9 +341,8 @@ export class LogManager {
       home.logCount--;
       throw refusal;
     }
-    let abandoned: string[];
     try {
-      abandoned = await this.#opener.make(location);
+      await this.#opener.make(location, !acceptsLoss);
     } catch (cause) {
       home.logCount--;
       const message = `cannot create ${pathOf(tp, home)}`;
@@ -340,11 +350,6 @@ export class LogManager {
       return this.#create(tp, topicId, acceptsLoss);
     }
     const log = await this.#opener.open(location, true);
-    // Records that will be refetched are no loss.
-    for (const path of acceptsLoss ? [] : abandoned) {
-      await this.#directories.orOffline(home, () => log.discarded.adopt(path));
-      home.orphanedFiles.delete(path);
-    }
     this.#logs.set(partitionName(tp), { log, home });
     return log;
   }
@@ -529,7 +534,7 @@ export class LogManager {
       for (const log of this.all()) log.removeExpiredProducers(this.#options.producerIdExpirationMs?.());
     });
     tasks.every(intervals.flushCheckIntervalMs, 'flush', () => this.#flushDue());
-    tasks.every(DISCARDED_CHECK_INTERVAL_MS, 'the check of truncated records', () => this.#checkSavedFiles());
+    tasks.every(DISCARDED_CHECK_INTERVAL_MS, 'the check of truncated records', () => this.checkSavedFiles());
     tasks.every(HEAD_CHECK_INTERVAL_MS, 'the check for deleted segments', () =>
       this.#forEachOpen((log) => log.dropDeletedSegments()),
     );
@@ -540,12 +545,35 @@ export class LogManager {
     });
   }
 
-  async #checkSavedFiles(): Promise<void> {
-    for (const log of this.all()) {
-      if (!log.discarded.isEmpty && !log.isClosed) await log.discarded.expire(this.#options.isInSync?.(log) ?? true);
+  /** Deletes expired salvage files, and notices the salvage files, holes and stray logs that the operator has deleted. */
+  async checkSavedFiles(): Promise<void> {
+    for (const { salvage, isOffline } of this.#directories.all) {
+      if (isOffline || salvage.all.length === 0) continue;
+      const logs = new Map(
+        Array.from(this.all(), (log) => [ownerKey({ ...log.topicPartition, topicId: log.topicId }), log]),
+      );
+      const paths = await salvage.expire(
+        async (owner, modifiedMs) =>
+          expiryNow(this.#options) - modifiedMs > (await this.#maxSpareAgeMs(owner, logs.get(ownerKey(owner)))),
+      );
+      for (const path of paths) this.#logger.info({ path }, 'deleted an expired copy of truncated records');
     }
     for (const log of this.all()) if (!log.holes.isEmpty && !log.isClosed) await log.holes.forgetAccepted();
-    await this.#directories.forEachOnline((home) => home.forgetDeletedFiles());
+    await this.#directories.forEachOnline((home) => home.forgetDeletedStrays());
+  }
+
+  /** A replica keeps its spare files until it is whole and in the ISR, because the leader may turn out to lack them. */
+  async #maxSpareAgeMs({ topicId, partition }: SalvageOwner, log: Log | undefined): Promise<number> {
+    const { isInSync, topicName, assignedDirectory, wasDeleted } = this.#options;
+    if (log === undefined) {
+      const topic = topicName?.(topicId);
+      if (topic === undefined) return (await wasDeleted?.(topicId)) ? Number.NEGATIVE_INFINITY : MAX_SPARE_AGE_MS;
+      const isAssigned = assignedDirectory?.(topicId, { topic, partition }) !== undefined;
+      return isAssigned ? Number.POSITIVE_INFINITY : MAX_SPARE_AGE_MS;
+    }
+    if (log.isClosed || !log.holes.isEmpty || isInSync?.(log) === false) return Number.POSITIVE_INFINITY;
+    const { cleanupPolicy, retentionMs } = log.config;
+    return cleanupPolicy.has('delete') && retentionMs >= 0 ? Math.min(retentionMs, MAX_SPARE_AGE_MS) : MAX_SPARE_AGE_MS;
   }
 
   async #flushDue(): Promise<void> {

@@ -73,12 +73,11 @@ export class LogRemover {
       }
       return;
     }
-    for (const path of log.discarded.lostFiles) home.orphanedFiles.add(path);
     const timer = clock.after(log.config.fileDeleteDelayMs, () => {
       this.#renamed.delete(log);
       tasks.start('removing a deleted log', async () => {
         await log.abandon();
-        await removeLogFiles(fs, directory, home.orphanedFiles, logger);
+        await removeLogFiles(fs, directory, home.salvage, logger);
       });
     });
     this.#renamed.set(log, timer);
@@ -120,9 +119,9 @@ export class LogRemover {
         try {
           // A crash can leave the directory empty, and the next topic with this name would then inherit the offsets.
           if (directory === pathOf(topicPartition, home)) await home.forgetOffsets([topicPartition]);
-          await removeInPlace(fs, directory, keptIn);
+          await removeInPlace(fs, directory, keptIn, home.salvage);
           this.#unfinished.delete(directory);
-          await removeLogFiles(fs, keptIn, home.orphanedFiles, logger);
+          await removeLogFiles(fs, keptIn, home.salvage, logger);
         } catch (err) {
           if (!isRefusal(err) && !isOutOfSpace(err)) throw err;
           this.#warnings.warn(directory, () =>

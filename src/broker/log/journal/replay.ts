@@ -3,8 +3,9 @@
  * corrupt. This runs before the logs are loaded, so that log recovery finds every acknowledged batch.
  * Apache Kafka ignores the journal, so replay writes nothing if Kafka has used the directory since the crash. An operator
  * may have changed it too, so replay writes only to the last segment of a log, and never overwrites a different valid
- * batch. The entries of a log whose directory is missing are kept until it returns (see `SavedRun`).
+ * batch. The entries of a log whose directory is missing are kept until it returns (see `SalvageKind`).
  */
+import assert from 'node:assert';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
 import { MAGIC } from '../../../../protocol/records/layout.ts';
@@ -26,7 +27,7 @@ import {
   segmentFileName,
 } from '../directories/file-names.ts';
 import { isLastUserKafka, topicIdIn } from '../directories/found-logs.ts';
-import { markLoss, unusedPath, unusedSalvagePath } from '../recovery/salvage.ts';
+import { isJournalRun, type SalvageFiles, salvageName } from '../directories/salvage-files.ts';
 import { batchSizeAt, hasHeaderAt, MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
 import { intactPrefix } from '../segments/intact-batches.ts';
 import {
@@ -40,12 +41,12 @@ import {
   PAGE_BYTES,
   type SegmentKey,
 } from './format.ts';
-import { savedRunName, savedRunOf } from './saved-runs.ts';
 
 export interface ReplayOptions {
   readonly directory: string;
   readonly fs: FileSystem;
   readonly logger: Logger;
+  readonly salvage: SalvageFiles;
   /** Receives the offset after the last replayed batch of each partition directory. */
   readonly replayedTo?: Map<string, number>;
   readonly topicName?: ((topicId: string) => string | undefined) | undefined;
@@ -70,9 +71,8 @@ interface Run {
 const PARALLELISM = 32;
 
 export async function replayJournal(options: ReplayOptions): Promise<void> {
-  const { directory, fs, logger } = options;
+  const { directory, fs, logger, salvage } = options;
   const path = `${directory}/${JOURNAL_FILE}`;
-  if (!(await fs.exists(directory))) return;
   await replaySavedRuns(options);
   if (!(await fs.exists(path))) return;
   const { entries, isCorrupt } = readEntries(await fs.readFile(path), path);
@@ -84,8 +84,7 @@ export async function replayJournal(options: ReplayOptions): Promise<void> {
   // Remove or rename the journal now. Log recovery may truncate or rewrite segments, and the entries must not be
   // applied again after that.
   if (isCorrupt) {
-    const kept = await unusedPath(fs, `${directory}/${DAMAGED_JOURNAL_FILE}`);
-    await fs.rename(path, kept);
+    const kept = await salvage.moveIn(path, DAMAGED_JOURNAL_FILE);
     logger.error(
       { path, kept },
       'part of the journal is corrupt; after a power failure, acknowledged records may be lost',
@@ -97,24 +96,22 @@ export async function replayJournal(options: ReplayOptions): Promise<void> {
 
 /** Replays the entries that an earlier startup has saved, if their logs have returned. */
 async function replaySavedRuns(options: ReplayOptions): Promise<void> {
-  const { directory, fs, logger, topicName } = options;
-  const names = fs.startup.list(directory).map(({ name }) => name);
-  // The names start with the offset, so earlier batches are replayed first.
-  for (const name of names.sort()) {
-    const run = savedRunOf(name);
-    const topic = run && topicName?.(run.topicId);
-    if (run === undefined || topic === undefined) continue;
-    const log = partitionName({ topic, partition: run.partition });
+  const { directory, fs, logger, salvage, topicName } = options;
+  for (const file of salvage.all.filter(isJournalRun).sort((a, b) => a.offset - b.offset)) {
+    const { topicId, partition } = file.owner!;
+    const topic = topicName?.(topicId);
+    if (topic === undefined) continue;
+    const log = partitionName({ topic, partition });
     if (!(await fs.exists(`${directory}/${log}`))) continue;
 
-    const { topicId, baseOffset, position } = run;
-    const bytes = await fs.readFile(`${directory}/${name}`);
+    const [baseOffset = 0, position = 0] = file.kind.split('.').map(Number);
+    const bytes = await fs.readFile(file.path);
     if (intactPrefix(bytes).sizeInBytes < Math.max(bytes.length, 1)) continue;
     const replay = { ...options, isStale: isLastUserKafka(fs, directory), keptWrites: false };
     const runs = [{ position, end: position + bytes.length, parts: [bytes] }];
     await replaySegment({ topicId, directory: log, baseOffset }, runs, replay);
     // The log may be truncated after this, so the file must not come back.
-    await fs.remove(`${directory}/${name}`);
+    await salvage.remove(file);
     await fs.syncDirectory(directory);
     logger.info({ log }, 'replayed the journal entries of a log that was missing');
   }
@@ -224,27 +221,28 @@ async function restoreFiles({ topicId }: SegmentKey, directory: string, fs: File
 }
 
 /** Keeps the entries of a log whose directory is missing. */
-async function saveRuns(key: SegmentKey, runs: readonly Run[], { directory, fs, logger }: Replay): Promise<void> {
+async function saveRuns(key: SegmentKey, runs: readonly Run[], { salvage, logger }: Replay): Promise<void> {
   const parsed = parseDirectoryName(key.directory);
   // A future log is only a copy.
   if (parsed?.kind !== 'log') return;
-  const { partition } = parsed.topicPartition;
+  const owner = { topicId: key.topicId, partition: parsed.topicPartition.partition };
   for (const { position, parts } of runs) {
     const offset = new BatchView(parts[0]!).baseOffset;
-    const kept = `${directory}/${savedRunName({ ...key, offset, partition, position })}`;
-    await fs.writeFile(kept, Buffer.concat(parts), { sync: true });
+    const kept = await salvage.overwrite(
+      salvageName(offset, owner, `${key.baseOffset}.${position}`),
+      Buffer.concat(parts),
+    );
     logger.warn(
       { log: key.directory, kept },
       `${key.directory} is missing, so its latest records were saved; the next startup restores them if the directory ` +
         `is back; otherwise, read them with: ${shellCommand`samsa dump-log --print-data-log ${kept}`}`,
     );
   }
-  await fs.syncDirectory(directory);
 }
 
-/** Saves batches that could not be replayed to a salvage file in the partition directory. */
+/** Saves batches that could not be replayed, and reports them as lost. */
 async function saveUnapplied(key: SegmentKey, unapplied: readonly Buffer[], options: Replay): Promise<void> {
-  const { fs, logger, isStale } = options;
+  const { fs, logger, salvage, isStale } = options;
   const directory = `${options.directory}/${key.directory}`;
   const isSameTopic = (topicIdIn(fs, directory).topicId ?? key.topicId) === key.topicId;
   if (!isSameTopic && (await options.wasDeleted?.(key.topicId)) === true) return;
@@ -256,10 +254,15 @@ async function saveUnapplied(key: SegmentKey, unapplied: readonly Buffer[], opti
   );
   if (lost.length === 0) return;
 
-  const kept = await unusedSalvagePath(fs, directory, lost[0]!.baseOffset);
-  await fs.writeFile(kept, Buffer.concat(lost.map((batch) => batch.bytes())), { sync: true });
-  await markLoss(fs, directory);
-  await fs.syncDirectory(directory);
+  const parsed = parseDirectoryName(key.directory);
+  assert(parsed?.kind === 'log' || parsed?.kind === 'future', 'the journal has entries of a removed log');
+  const owner = { topicId: key.topicId, partition: parsed.topicPartition.partition };
+  const bytes = lost.map((batch) => batch.bytes());
+  const [kept = ''] = await salvage.save(
+    owner,
+    [{ offset: lost[0]!.baseOffset, write: (file) => file.write(bytes, 0) }],
+    true,
+  );
   logger.warn(
     { segment: `${directory}/${segmentFileName(key.baseOffset, '.log')}`, kept },
     `records in the journal were not restored, because earlier ones are corrupt, or because ${key.directory} was ` +

@@ -159,15 +159,9 @@ export function emptyBatch({ offset, nextOffset, leaderEpoch }: Omit<DamagedPart
  * Overwrites the base offset of a batch that has no other fault, so that it stays invalid once the segments that
  * contradict its offset are gone.
  */
-export async function invalidateOffset(
-  segment: Segment,
-  { fs, directory }: LogStorage,
-  position: number,
-): Promise<void> {
+export async function invalidateOffset(segment: Segment, position: number): Promise<void> {
   const { position: end } = await walkValid(segment, { position, offset: segment.baseOffset, leaderEpoch: -1 });
   if (end === position) return;
-  // The saved copy of the batch must be durable first.
-  await fs.syncDirectory(directory);
   await segment.write([Buffer.alloc(LENGTH, 0xff)], position);
   await segment.sync();
 }

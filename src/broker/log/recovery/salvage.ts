@@ -1,13 +1,7 @@
-/**
- * Saves the bytes that leave a log for any reason other than retention or compaction, in `OFFSET.log.salvage` files
- * (ADR 0085). `DiscardedRecords` decides how long they are kept.
- */
+/** Copies bytes out of a log's files. */
 import { isCorruption } from '../../../../protocol/records/verified-batches.ts';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
-import { isOutOfSpace } from '../directories/disk-space.ts';
-import { LOSS_MARKER, segmentFileName } from '../directories/file-names.ts';
 import type { Segment } from '../segments/segment.ts';
-import type { LogStorage } from '../segments/segment-files.ts';
 
 const COPY_BYTES = 1024 ** 2;
 
@@ -18,27 +12,9 @@ export interface SegmentPart {
   readonly offset: number;
 }
 
-export function unusedSalvagePath(fs: FileSystem, directory: string, offset: number): Promise<string> {
-  return unusedPath(fs, `${directory}/${segmentFileName(offset, '.log')}.salvage`);
-}
-
-/** Returns the path `first`, with a number added if a file with that name already exists. */
-export async function unusedPath(fs: FileSystem, first: string): Promise<string> {
-  let path = first;
-  for (let count = 2; await fs.exists(path); count++) path = `${first}-${count}`;
-  return path;
-}
-
-/** Copies part of a segment to a salvage file, and returns its path. Flushes the file, but not its directory. */
-export async function salvage(segment: Segment, { fs, directory }: LogStorage, part: SegmentPart): Promise<string> {
-  const path = await unusedSalvagePath(fs, directory, part.offset);
-  await writing(fs, path, (target) => segment.use((source) => copy(source, target, part.position, part.end))).catch(
-    async (error: unknown) => {
-      if (isOutOfSpace(error)) await fs.remove(path);
-      throw error;
-    },
-  );
-  return path;
+/** Prepares a part of a segment for `SalvageFiles.save`. */
+export function contentOfPart(segment: Segment, { position, end, offset }: SegmentPart) {
+  return { offset, write: (target: File) => segment.use((source) => copy(source, target, position, end)) };
 }
 
 /** Whether a part starts with a valid batch, unlike a torn write or preallocated space. */
@@ -51,15 +27,11 @@ export async function startsIntact(segment: Segment, { position }: SegmentPart):
   return false;
 }
 
-/** Records that the salvage files in a partition directory may have acknowledged records. Flush the directory next. */
-export function markLoss(fs: FileSystem, directory: string): Promise<void> {
-  return fs.writeFile(`${directory}/${LOSS_MARKER}`, '');
-}
-
-/** Copies a file and flushes the copy, but not its directory. */
+/** Copies a file with its modification time, by which it may expire. Flushes the copy, but not its directory. */
 export async function copyFile(fs: FileSystem, from: string, to: string): Promise<void> {
   const source = await fs.open(from, { readOnly: true });
   await writing(fs, to, async (target) => copy(source, target, 0, await source.size())).finally(() => source.close());
+  await fs.setModifiedMs(to, (await fs.stat(from)).modifiedMs);
 }
 
 /** Creates a file, and flushes it once `write` has filled it. */

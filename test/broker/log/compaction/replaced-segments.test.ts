@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { scanSealed } from '../../../../src/broker/log/recovery/segment-scan.ts';
 import { MemoryFileSystem } from '../../../../src/common/platform/files/memory-file-system.ts';
-import { DIRECTORY, readAll } from '../fixture.ts';
+import { DIRECTORY, readAll, salvagePath } from '../fixture.ts';
 import { commit, SIZE, start } from '../restarts.ts';
 
 const COMPACTED = { cleanupPolicy: new Set(['compact'] as const) };
@@ -45,7 +45,7 @@ it.each([
   expect(await readAll(log, 0, 'logEnd', 1)).toEqual(LIVE);
   const epochOf = (offset: number) => log.epochForOffset(offset);
   for (const sealed of log.tiered.sealedFrom(0)) expect(await scanSealed(sealed, epochOf, async () => {})).toEqual([]);
-  expect((await fs.stat(pathOf(2, '.log.salvage'))).size).toBe(2 * SIZE);
+  expect((await fs.stat(salvagePath(2))).size).toBe(2 * SIZE);
 });
 
 it.each([
