@@ -40,6 +40,8 @@ const STREAMS_CLIENT_ID = /-StreamThread-\d+-consumer$/;
 /** A connection that has not fetched for this long is not consuming, unless its fetch waits for more bytes. */
 const FETCH_TIMEOUT_MS = 1_000;
 const KAFKAJS_FETCH_VERSION = 11;
+/** The assignors that only kafkajs has, by itself and in NestJS. */
+const KAFKAJS_ASSIGNORS = ['RoundRobinAssigner', 'NestReplyPartitionAssigner'];
 const CLASSIC_APIS = [JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP];
 export const MEMBER_APIS = [...CLASSIC_APIS, CONSUMER_GROUP_HEARTBEAT, STREAMS_GROUP_HEARTBEAT, SHARE_GROUP_HEARTBEAT];
 const CONSUMER_API_KEYS = new Set([FETCH, SHARE_FETCH, OFFSET_FETCH, ...MEMBER_APIS].map(([{ apiKey }]) => apiKey));
@@ -52,8 +54,10 @@ interface Connection {
   readonly unsubscribe: () => void;
   seenAtMs: number;
   fetchedAtMs: number;
+  /** Where the broker holds the latest fetch. */
+  parked?: BrokerContext['parked'];
   /** Set if the latest fetch asks for more than one byte, so that the broker may hold it for its whole `maxWaitMs`. */
-  longFetch?: { readonly endsAtMs: number; readonly parked: BrokerContext['parked'] } | undefined;
+  longFetchEndsAtMs?: number | undefined;
 }
 
 /** The members of a group that share a client ID. A member may use several connections, as in franz-go. */
@@ -120,7 +124,7 @@ export class ConnectedConsumers {
     const reset: RunningReset = { startedAtMs, done: new Signal(), interrupted: new Set(), rewinding: new Set() };
     this.#reset = reset;
     try {
-      this.#endLongFetches(startedAtMs);
+      this.#endFetches(startedAtMs);
       await this.#waitUntil(() => this.#evictionDeadlineMs(reset));
       const groups = this.#connectedGroups().filter(({ joining }) => joining > 0);
       const standalone = this.#standaloneConnections().filter(({ fetchedAtMs }) => fetchedAtMs > startedAtMs);
@@ -155,7 +159,8 @@ export class ConnectedConsumers {
   }
 
   /** Tracks consumers, and evicts them during a reset. See `Interceptor`. */
-  intercept({ handler, context, observed, broker }: InterceptedRequest): Promise<void> | undefined {
+  intercept(intercepted: InterceptedRequest): Promise<void> | undefined {
+    const { handler, context, observed, broker } = intercepted;
     // In-process clients end with the reset, and brokers are not consumers.
     if (context.clientPort === 0 || context.clientId === OWN_CLIENT_ID || isReplication(observed)) return undefined;
     // Clients report a missing topic to the application, so hide the moment in which theirs do not exist.
@@ -167,12 +172,12 @@ export class ConnectedConsumers {
     if (observed.is(FETCH)) {
       this.#onFetch(connection, observed.summary().partitions);
       const { minBytes, maxWaitMs } = observed.request;
-      const endsAtMs = connection.fetchedAtMs + maxWaitMs;
-      connection.longFetch = minBytes > 1 ? { endsAtMs, parked: broker.parked } : undefined;
+      connection.parked = broker.parked;
+      connection.longFetchEndsAtMs = minBytes > 1 ? connection.fetchedAtMs + maxWaitMs : undefined;
       if (context.apiVersion <= KAFKAJS_FETCH_VERSION) this.#interrupt(connection);
     } else if (observed.is(OFFSET_FETCH)) this.#onOffsetFetch(context.clientId, observed.summary());
     else if (observed.is(SHARE_FETCH)) return this.#onShareFetch(context.clientId, observed.request);
-    else return this.#onMemberRequest(context.clientId, memberRequestOf(observed));
+    else return this.#onMemberRequest(intercepted);
     return undefined;
   }
 
@@ -202,14 +207,14 @@ export class ConnectedConsumers {
   }
 
   /**
-   * A consumer whose fetch waits for more bytes is silent for seconds, and kafkajs sends no heartbeats meanwhile. End
-   * these fetches, and give their consumers time to react, so that the reset does not take them for stopped.
+   * Ends the waiting fetches, since kafkajs sends nothing else meanwhile. A consumer whose fetch waits for more bytes may
+   * have been silent for seconds, so it gets time to react. Otherwise the reset would take it for stopped.
    */
-  #endLongFetches(nowMs: number): void {
+  #endFetches(nowMs: number): void {
     for (const connection of this.#connections.values()) {
-      const { longFetch, clientId } = connection;
-      if (longFetch === undefined || longFetch.endsAtMs + FETCH_TIMEOUT_MS <= nowMs) continue;
-      longFetch.parked.expire('Fetch');
+      const { parked, longFetchEndsAtMs, clientId } = connection;
+      parked?.expire('Fetch');
+      if (longFetchEndsAtMs === undefined || longFetchEndsAtMs + FETCH_TIMEOUT_MS <= nowMs) continue;
       connection.fetchedAtMs = nowMs;
       for (const { dueAtMs } of this.#groupsOf(clientId)) {
         for (const [memberId, atMs] of dueAtMs) dueAtMs.set(memberId, Math.max(atMs, nowMs + REACTION_TIMEOUT_MS));
@@ -226,9 +231,9 @@ export class ConnectedConsumers {
     throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the broker is being reset');
   }
 
-  #onMemberRequest(clientId: string, request: MemberRequest): Promise<void> | undefined {
-    const { groupId, memberIds, step, timeoutMs, shareTopics, isStreamsGroup = false } = request;
-    const members = this.#membersOf(clientId, groupId);
+  #onMemberRequest({ context, observed, afterwards, around }: InterceptedRequest): Promise<void> | undefined {
+    const { groupId, memberIds, step, timeoutMs, shareTopics, isStreamsGroup = false } = memberRequestOf(observed);
+    const members = this.#membersOf(context.clientId, groupId);
     members.isShareGroup = shareTopics !== undefined;
     // A queue's worker recreates its retry topic itself, with special configs.
     for (const topic of shareTopics ?? []) if (!topic.startsWith(RETRY_TOPIC_PREFIX)) members.topics.add(topic);
@@ -236,6 +241,12 @@ export class ConnectedConsumers {
     const wasKnown = ['', ...memberIds].filter((id) => members.dueAtMs.delete(id)).length > 0;
     if (step === 'leave') return void members.processing.delete(memberIds[0]!);
     const track = (): void => void members.dueAtMs.set(memberIds[0]!, this.#clock.monotonic() + timeoutMs);
+    afterwards.push(() => {
+      // This member rejoins under another ID, so the next reset must not wait for a request with this one.
+      const isRefused = ['UNKNOWN_MEMBER_ID', 'MEMBER_ID_REQUIRED'].includes(observed.summary().error ?? '');
+      if (!isRefused || !members.dueAtMs.delete(memberIds[0]!)) return;
+      members.dueAtMs.set('', this.#clock.monotonic() + REACTION_TIMEOUT_MS);
+    });
     if (reset === undefined) return void track();
     if (wasKnown) {
       members.evicted++;
@@ -248,6 +259,11 @@ export class ConnectedConsumers {
     if (!members.isShareGroup) evict();
     members.joining++;
     members.hasOldTopicIds = isStreamsGroup;
+    // kafkajs backs off for 300 ms after UNKNOWN_MEMBER_ID. It drops its positions at every join, so it loses nothing by
+    // joining as a new member. Other clients need that error to drop theirs.
+    if (observed.is(JOIN_GROUP) && observed.request.protocols.every(({ name }) => KAFKAJS_ASSIGNORS.includes(name))) {
+      around((join, handle) => handle({ ...join, memberId: '' }));
+    }
     return reset.done.raised.then(track).then(evict);
   }
 
@@ -436,7 +452,7 @@ function stepOf(memberEpoch: number): MemberRequest['step'] {
   return memberEpoch > 0 ? 'stay' : memberEpoch === 0 ? 'join' : 'leave';
 }
 
-function isReplication(observed: InterceptedRequest['observed']): boolean {
+export function isReplication(observed: InterceptedRequest['observed']): boolean {
   return observed.is(FETCH) && Math.max(observed.request.replicaId, observed.request.replicaState.replicaId) >= 0;
 }
 

@@ -13,6 +13,7 @@ import { inOrder } from './interceptors.ts';
 import { OWN_CLIENT_ID } from './link.ts';
 import { serveHttpLazily } from './serve-http.ts';
 import type { SharedParts } from './shared-parts.ts';
+import { ShortWaits } from './short-waits.ts';
 import type { Settings } from './start-options.ts';
 
 interface LaunchOptions
@@ -76,7 +77,13 @@ export async function launch(
     resolveFailed = resolve;
   });
 
-  const intercept = inOrder([parts.consumers, ...faults, heartbeats.behind(faults), parts.earlierTopics]);
+  const intercept = inOrder([
+    parts.consumers,
+    ...faults,
+    heartbeats.behind(faults),
+    parts.earlierTopics,
+    new ShortWaits(),
+  ]);
   const broker = await Broker.start({
     config,
     release,

@@ -55,8 +55,8 @@ export function checkStartOptions(whose: string, options: StartOptions, own: rea
 }
 
 const ON_DIRECTORY = {
-  // kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. Capping the fetch
-  // wait at 50 ms cuts this to 25 ms on average, but costs 1% of a core per idle kafkajs consumer.
+  // kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. This cap costs 1%
+  // of a core per idle kafkajs consumer. See also `ShortWaits`.
   'samsa.fetch.max.wait.ms': 50,
   // Tests change the clock on purpose, even between restarts, so the broker accepts clock jumps immediately.
   'samsa.clock.jump.grace.ms': 0,
