@@ -1,4 +1,4 @@
-import { copyOf } from './copy.ts';
+import { copyBytes, copyOf } from './copy.ts';
 import { DecodeError } from './decode-error.ts';
 import { readInt32 } from './integers.ts';
 
@@ -84,7 +84,7 @@ export class FrameSplitter {
       } else {
         const taken = Math.min(end - at, this.missingBytes);
         this.#reserve(this.#filled + taken);
-        bytes.copy(this.#frame, this.#filled, at, at + taken);
+        copyBytes(bytes, this.#frame, this.#filled, at, at + taken);
         at += taken;
         this.#arrived(taken);
       }
@@ -189,7 +189,7 @@ export class FrameSplitter {
     // The last copy blocks the event loop the longest, so make it as soon as the whole frame may be allocated.
     const beforeLastCopy = Math.ceil(this.#frameBytes / this.#growthFactor);
     this.#frame = this.#memory.take(allowed >= this.#frameBytes ? this.#frameBytes : Math.min(allowed, beforeLastCopy));
-    old.copy(this.#frame, 0, 0, this.#filled);
+    copyBytes(old, this.#frame, 0, 0, this.#filled);
     this.#memory.release(old);
   }
 }

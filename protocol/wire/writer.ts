@@ -1,3 +1,4 @@
+import { copyBytes, copyString } from './copy.ts';
 import { EncodeError, StringTooLong, TooManyElements } from './decode-error.ts';
 import { writeInt16, writeInt32, writeInt64 } from './integers.ts';
 import { inMemory, type MessagePart } from './message-part.ts';
@@ -90,7 +91,7 @@ export class Writer {
       const isLarge = this.#chunk.length >= MAX_CHUNK_BYTES;
       if (this.#finished.length === 0 && !isLarge) {
         const grown = Buffer.allocUnsafe(Math.max(this.#chunk.length * 2, at + size));
-        this.#chunk.copy(grown, 0, 0, at);
+        copyBytes(this.#chunk, grown, 0, 0, at);
         this.#chunk = grown;
       } else {
         this.#cut();
@@ -206,7 +207,7 @@ export class Writer {
   /** @internal Copies a range of bytes into the output, however long it is. */
   copy(source: Buffer, start: number, end: number): void {
     const at = this.#reserve(end - start);
-    source.copy(this.#chunk, at, start, end);
+    copyBytes(source, this.#chunk, at, start, end);
   }
 
   #appendPart(part: MessagePart): void {
@@ -222,7 +223,7 @@ export class Writer {
     if (compact) this.uvarint(size + 1);
     else this.int16(size);
     const at = this.#reserve(size);
-    this.#chunk.write(value, at, size, 'utf8');
+    copyString(this.#chunk, value, at);
   }
 
   /**

@@ -67,6 +67,6 @@ export function stop(sentence) {
 }
 
 /** The range of `engines` in words. */
-export const NODE_VERSIONS = '26 or later';
+export const NODE_VERSIONS = '26.14 or later';
 /** The Node inside the executables (ADR 0050). The code must run on it, so only older versions are refused. */
 export const SHIPPED_NODE_MAJOR = 24;

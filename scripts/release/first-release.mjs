@@ -58,7 +58,7 @@ export function firstReleaseEdits(repository) {
     [
       'README.md',
       /^The packages are not published.*?^```$/ms,
-      `With Node 26 or later, run:
+      `With Node 26.14 or later, run:
 
 ${shell(`${START}   # a broker on localhost:9092, with a web console on http://localhost:8082`)}
 
@@ -80,7 +80,7 @@ Then read the [documentation](${site}). In a clone, \`npm start\` runs the broke
       'Run `npm install kafkajs`, and save this example',
     ],
     ['docs/getting-started/quick-start.md', GLOBAL_FROM_CLONE, GLOBAL],
-    ['docs/index.md', /^Samsa is not published yet.*/m, 'With Node 26 or later, add Samsa to your project:'],
+    ['docs/index.md', /^Samsa is not published yet.*/m, 'With Node 26.14 or later, add Samsa to your project:'],
     ['docs/index.md', /(?<=^ {2}command: ).*(\n {4}.*)+/m, START],
     ['docs/index.md', /^npm pack .*\n.*/m, 'npm install --save-dev samsa-kafka'],
     ['docs/getting-started/installing.md', GLOBAL_FROM_CLONE, GLOBAL],

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-const SENTENCE = `Samsa needs Node 26 or later, but this is ${process.version}.`;
+const SENTENCE = `Samsa needs Node 26.14 or later, but this is ${process.version}.`;
 
 function onOldNode(...args: string[]) {
   const preload = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '22.23.3' })`;

@@ -2,6 +2,7 @@
  * Snappy and LZ4 blocks in JavaScript, for machines on which the libraries do not load. The formats are those of
  * snappy's `format_description.txt` and LZ4's `lz4_Block_format.md`.
  */
+import { copyBytes } from '../../wire/copy.ts';
 import type { Lz4BlockDecoder } from './lz4-wasm.ts';
 import { markReused } from './reused-memory.ts';
 
@@ -61,7 +62,7 @@ export function compressLz4Block(data: Buffer): Buffer {
     const extra = Math.max(length - MIN_MATCH_BYTES, 0);
     output[to++] = (Math.min(literals.length, 15) << 4) | Math.min(extra, 15);
     writeRest(literals.length);
-    to += literals.copy(output, to);
+    to += copyBytes(literals, output, to);
     if (length === 0) break;
     to = output.writeUInt16LE(distance, to);
     writeRest(extra);
@@ -122,7 +123,7 @@ export function compressSnappyBlock(data: Buffer): Buffer {
       output[to++] = (MAX_SHORT_LITERAL_BYTES + 3) << 2;
       to = output.writeUInt32LE(literals.length - 1, to);
     } else if (literals.length > 0) output[to++] = (literals.length - 1) << 2;
-    to += literals.copy(output, to);
+    to += copyBytes(literals, output, to);
     for (let left = length; left > 0; left -= MAX_COPY_BYTES) {
       output[to++] = ((Math.min(left, MAX_COPY_BYTES) - 1) << 2) | 2;
       to = output.writeUInt16LE(distance, to);
@@ -153,7 +154,7 @@ export function decompressSnappyBlock(block: Buffer, size: number): Buffer {
     if (distanceBytes === 0) {
       if (length > MAX_SHORT_LITERAL_BYTES) length = read(length - MAX_SHORT_LITERAL_BYTES) + 1;
       if (length > block.length - at || length > size - to) throw new RangeError('a literal is too long');
-      to += block.copy(output, to, at, at + length);
+      to += copyBytes(block, output, to, at, at + length);
       at += length;
       continue;
     }

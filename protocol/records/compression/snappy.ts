@@ -2,6 +2,7 @@
  * Snappy in the `snappy-java` stream format: a header followed by length-prefixed blocks. Like that library, this also
  * reads raw snappy, which some clients write.
  */
+import { copyBytes } from '../../wire/copy.ts';
 import { nativeOr } from '../package-require.ts';
 import { corrupt, MAX_SMALL_PIECES, outputTooLarge, tooLarge } from './failures.ts';
 import { compressSnappyBlock, decompressSnappyBlock } from './portable-blocks.ts';
@@ -62,7 +63,7 @@ export function decompressSnappy(data: Buffer, maxBytes: number, isTemporary = f
   if (blocks.length === 1) return uncompress(blocks[0]!);
   const output = outputBuffer(total, isTemporary);
   let written = 0;
-  for (const block of blocks) written += uncompress(block).copy(output, written);
+  for (const block of blocks) written += copyBytes(uncompress(block), output, written);
   return output;
 }
 

@@ -1,9 +1,11 @@
 /** Records decoded requests for `samsa trace`, tests and `kafka.request.logger`. */
+
 import type { RequestSummary, TracedRequest, TracePage } from '../../../protocol/samsa/diagnostics.ts';
 import type { BrokerTraceFilter } from '../../../protocol/samsa/schema/read-trace.ts';
 import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
 import type { Field, Fields, Message } from '../../../protocol/schema/table.ts';
 import { inVersions } from '../../../protocol/schema/table.ts';
+import { copyBytes, copyString } from '../../../protocol/wire/copy.ts';
 import { Ring } from '../../common/collections/ring.ts';
 import type { ObservedRequest } from '../dispatch/observation.ts';
 
@@ -159,7 +161,7 @@ export class TraceLog {
     const bytes = Buffer.byteLength(text);
     if (this.#end + bytes > this.#base + this.#buffer.length) this.#makeRoom(bytes);
     this.#starts.push(this.#end);
-    this.#end += this.#buffer.write(text, this.#end - this.#base);
+    this.#end += copyString(this.#buffer, text, this.#end - this.#base);
     while (this.#starts.length > MAX_REQUESTS || this.#end - this.#startOf(0) > MAX_BYTES) {
       this.#starts.shift();
       this.#gapAfter = Math.max(this.#gapAfter, this.#last - this.#starts.length - 1);
@@ -176,7 +178,7 @@ export class TraceLog {
     const texts = this.#buffer.subarray(start - this.#base, this.#end - this.#base);
     const needed = texts.length + bytes;
     if (1.5 * needed > this.#buffer.length) this.#buffer = Buffer.allocUnsafeSlow(2 * needed);
-    texts.copy(this.#buffer);
+    copyBytes(texts, this.#buffer);
     this.#base = start;
   }
 

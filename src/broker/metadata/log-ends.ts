@@ -2,10 +2,12 @@
  * Encodes and decodes the end offsets of a broker's logs for partitions that have no leader. Brokers send them in a
  * tagged field of BrokerHeartbeat, which Apache Kafka ignores (ADR 0089).
  */
+
 import { NO_LEADER } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { TAGS } from '../../../protocol/samsa/tags.ts';
 import type { UnknownTaggedField } from '../../../protocol/schema/table.ts';
+import { copyString } from '../../../protocol/wire/copy.ts';
 import type { EpochEntry } from '../log/directories/checkpoint-file.ts';
 import type { Log } from '../log/log.ts';
 import type { MetadataImage } from './image/image.ts';
@@ -55,7 +57,7 @@ export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<
 export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField[] {
   const entries = ends.map((end) => {
     const data = Buffer.alloc(ENTRY_BYTES + end.epochs.length * EPOCH_BYTES);
-    data.write(end.topicId, 0, 16, 'base64url');
+    copyString(data, end.topicId, 0, 'base64url');
     data.writeInt32BE(end.partition, 16);
     data.writeInt32BE(end.leaderEpoch, 20);
     data.writeInt32BE(end.lastEpoch, 24);

@@ -3,7 +3,9 @@
  * clones, whereas bytes are read in place. Methods that may block are generators that yield `Wait` objects. Inside a
  * job, call them with `yield*`; on the event loop, pass them to `settled`.
  */
+
 import { deserialize, serialize } from 'node:v8';
+import { copyBytes } from '../../../protocol/wire/copy.ts';
 import type { Wait } from '../platform/workers/executor.ts';
 import { RingReader, RingWriter } from './shared-ring.ts';
 
@@ -54,7 +56,7 @@ export class ChannelWriter<Value> {
       const size = Math.min(data.length - at, this.maxBytes);
       const isLast = at + size === data.length;
       const room = yield* this.#room(size, isLast ? VALUE : VALUE_PART);
-      data.copy(room, 1, at, at + size);
+      copyBytes(data, room, 1, at, at + size);
       this.commit(size);
       at += size;
     } while (at < data.length);
@@ -69,7 +71,7 @@ export class ChannelWriter<Value> {
     while (left > 0) {
       const room = yield* this.room(Math.min(left, this.maxBytes));
       for (let at = 0; at < room.length;) {
-        const copied = parts[part]!.copy(room, at, from);
+        const copied = copyBytes(parts[part]!, room, at, from);
         at += copied;
         from += copied;
         if (from < parts[part]!.length) continue;

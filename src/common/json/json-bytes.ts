@@ -2,6 +2,7 @@
  * Serializes JSON that `JSON.stringify` cannot write exactly, to UTF-8. Record data goes from bytes to bytes: decoding it for `JSON.stringify` and
  * encoding the result takes three times as long, and a string of control characters takes 12 bytes for each of them.
  */
+import { copyString } from '../../../protocol/wire/copy.ts';
 import { Token } from './json-scanner.ts';
 
 const QUOTE = 0x22;
@@ -143,6 +144,6 @@ function writeText(target: Buffer, start: number, text: string): number {
   }
 
   const end = start + Buffer.byteLength(text);
-  if (end <= target.length) target.write(text, start);
+  if (end <= target.length) copyString(target, text, start);
   return end;
 }

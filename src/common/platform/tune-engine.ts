@@ -21,8 +21,8 @@ export function tuneEngineLater(role: Role): void {
 }
 
 /**
- * Sets V8 flags that improve latency and memory use. Call it only once the code for startup is loaded: V8 rejects
- * cached code that was compiled with other flags, both Node's own and the compile cache (ADR 0242).
+ * Sets V8 flags that improve latency and memory use, and avoid a crash. Call it only once the code for startup is loaded:
+ * V8 rejects cached code that was compiled with other flags, both Node's own and the compile cache (ADR 0242).
  */
 export function tuneEngine(role: Role): void {
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
@@ -34,4 +34,7 @@ export function tuneEngine(role: Role): void {
   // before collecting garbage, so memory use would far exceed the configured limits.
   setFlagsFromString('--heap-growing-percent=100');
   setFlagsFromString(FOR_BUFFERS[role]);
+  // Node 24 and 26 abort if a garbage collection inside a fast API call deoptimizes the caller (nodejs/node#66870).
+  // `copyBytes` and `copyString` avoid that without a flag, but not in libraries, or for other methods of Buffer.
+  setFlagsFromString('--no-turbo-fast-api-calls');
 }

@@ -16,6 +16,7 @@ import {
   S3Client,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
+import { copyBytes } from '../../../protocol/wire/copy.ts';
 import { exponentialBackoff, retry } from '../async/retry.ts';
 import { sleep } from '../async/sleep.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -366,7 +367,7 @@ async function* partsOf(source: Source, options: PutOptions): AsyncGenerator<Par
   let length = 0;
   for await (const piece of piecesOf(source, options)) {
     hash.update(piece);
-    length += piece.copy(memory, length);
+    length += copyBytes(piece, memory, length);
     if (length < PART_BYTES) continue;
     yield { bytes: memory, md5: hash.digest() };
     hash = createHash('md5');

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 test.each([
   '--allocation-site-pretenuring',
   '--heap-growing-percent',
+  '--turbo-fast-api-calls',
   '--external-memory-accounted-in-global-limit',
   '--incremental-marking-soft-trigger',
 ])('V8 still has the flag %s, which the `samsa` command sets', (flag) => {

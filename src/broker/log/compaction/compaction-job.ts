@@ -6,6 +6,7 @@
 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
+import { copyBytes } from '../../../../protocol/wire/copy.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import { ChannelClosed, ChannelReader, ChannelWriter } from '../../../common/collections/shared-channel.ts';
 import { COLLECT_GARBAGE, type Job } from '../../../common/platform/workers/executor.ts';
@@ -283,8 +284,8 @@ class CutBatches {
     const wanted = start + rest + bytes.length;
     // Double the buffer when a batch spans several chunks, to avoid reallocating for every chunk.
     const to = wanted > this.#bytes.length ? Buffer.allocUnsafeSlow(Math.max(wanted, rest * 2)) : this.#bytes;
-    this.#bytes.copy(to, start, this.#start, this.#end);
-    bytes.copy(to, start + rest);
+    copyBytes(this.#bytes, to, start, this.#start, this.#end);
+    copyBytes(bytes, to, start + rest);
     this.#bytes = to;
     this.#start = start;
     this.#end = wanted;

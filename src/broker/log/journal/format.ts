@@ -9,7 +9,9 @@
  * entry:  key size (2) | key | position in the segment (8) | size (4) | crc of the bytes (4)
  * ```
  */
+
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
+import { copyBytes } from '../../../../protocol/wire/copy.ts';
 
 export const JOURNAL_FILE = '.samsa-journal';
 /**
@@ -79,12 +81,12 @@ export function alignToPage(bytes: number): number {
 /** Encodes both copies of the header, which make up the first `RING_AT` bytes of the file. */
 export function encodeHeader({ salt, capacityBytes, start }: JournalHeader): Buffer {
   const pages = Buffer.alloc(RING_AT);
-  MAGIC.copy(pages);
-  salt.copy(pages, 16);
+  copyBytes(MAGIC, pages);
+  copyBytes(salt, pages, 16);
   pages.writeDoubleBE(capacityBytes, 24);
   pages.writeDoubleBE(start, 32);
   pages.writeUInt32BE(crc32c(pages, 0, HEADER_CRC_AT), HEADER_CRC_AT);
-  pages.copy(pages, PAGE_BYTES, 0, PAGE_BYTES);
+  copyBytes(pages, pages, PAGE_BYTES, 0, PAGE_BYTES);
   return pages;
 }
 

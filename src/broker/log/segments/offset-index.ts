@@ -1,3 +1,4 @@
+import { copyBytes } from '../../../../protocol/wire/copy.ts';
 import { countWhile } from '../../../common/collections/binary-search.ts';
 
 const ENTRY_BYTES = 8;
@@ -102,6 +103,6 @@ export class OffsetIndex {
 export function ensureCapacity(bytes: Buffer, size: number): Buffer {
   if (bytes.length >= size) return bytes;
   const grown = Buffer.alloc(Math.max(size, bytes.length * 2, 64));
-  bytes.copy(grown);
+  copyBytes(bytes, grown);
   return grown;
 }

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { decompress } from '../../../../protocol/records/compression.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
+import { copyBytes } from '../../../../protocol/wire/copy.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import {
   describeSegment,
@@ -246,7 +247,7 @@ export class SegmentStorage {
     await this.#download(segment, block, async (bytes) => {
       // Prefer reading the block back from the disk cache, which happens on another thread. Copying it in memory would
       // block the event loop.
-      if (!(await this.#blocks.read(key, start, into))) bytes.copy(into, 0, start);
+      if (!(await this.#blocks.read(key, start, into))) copyBytes(bytes, into, 0, start);
     });
   }
 

@@ -1,3 +1,4 @@
+import { copyBytes } from '../../../../protocol/wire/copy.ts';
 import type { Random } from '../random.ts';
 
 type Change = { readonly position: number; readonly bytes: Buffer } | { readonly size: number };
@@ -52,7 +53,7 @@ export class MemoryFile {
   /** Reads up to `length` bytes at `position` into `buffer`, and returns the number of bytes read. */
   read(buffer: Buffer, bufferOffset: number, length: number, position: number): number {
     const end = Math.min(position + length, this.size);
-    return end <= position ? 0 : this.#current.bytes.copy(buffer, bufferOffset, position, end);
+    return end <= position ? 0 : copyBytes(this.#current.bytes, buffer, bufferOffset, position, end);
   }
 
   write(buffers: readonly Buffer[], position: number, nowMs: number): void {
@@ -142,14 +143,14 @@ class Content {
 
   put(bytes: Buffer, position: number): void {
     this.resize(Math.max(this.size, position + bytes.length));
-    bytes.copy(this.bytes, position);
+    copyBytes(bytes, this.bytes, position);
   }
 
   resize(size: number): void {
     const isFull = size > this.bytes.length;
     if (isFull || this.#isShared) {
       const own = Buffer.alloc(isFull ? Math.max(size, this.bytes.length * 2, 256) : size);
-      this.bytes.copy(own, 0, 0, Math.min(size, this.size));
+      copyBytes(this.bytes, own, 0, 0, Math.min(size, this.size));
       this.bytes = own;
       this.#isShared = false;
     } else if (size < this.size) {

@@ -1,4 +1,5 @@
 /** Import this module lazily, since it loads Node's HTTP modules. */
+
 import { once } from 'node:events';
 import http, {
   type ClientRequest,
@@ -11,6 +12,7 @@ import { isIP, isIPv6, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { urlToHttpOptions } from 'node:url';
 import { getProxyForUrl } from 'proxy-from-env';
+import { copyBytes } from '../../../../protocol/wire/copy.ts';
 import type { Clock, Timer } from '../clock.ts';
 import { codeOf } from '../failure.ts';
 
@@ -234,7 +236,7 @@ export class HttpClient {
 
           if (bytes + chunk.length > maxBytes) return fail(new Error(`the response exceeds ${maxBytes} bytes`));
           if (bytes + chunk.length > content.length) content = Buffer.concat([content], 2 * (bytes + chunk.length));
-          bytes += chunk.copy(content, bytes);
+          bytes += copyBytes(chunk, content, bytes);
           discard(chunk);
 
           // Pause after each chunk. Otherwise, Node would read up to 2 MB per connection before letting other work run.

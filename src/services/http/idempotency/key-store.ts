@@ -120,7 +120,6 @@ export class KeyStore<Value> {
     const nowMs = this.#clock.now();
     const key = Buffer.alloc(RECORD_KEY_BYTES);
     key[0] = FORMAT;
-    // `Buffer.copy` into a new buffer this small can abort Node 26: its fast call allocates, and may then be deoptimized.
     key.set(hash, HASH_AT);
     key.writeDoubleBE(replaced?.offset ?? -1, REPLACED_AT);
     key.writeDoubleBE(nowMs, WRITTEN_AT);

@@ -2,7 +2,9 @@
  * Charges the messages that the HTTP server holds to the client that they are for (ADR 0125). A record of 200 compressed
  * bytes can take 4 MB once it is read, and six times as much as JSON, for as long as the client does not read it.
  */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { copyBytes } from '../../../../protocol/wire/copy.ts';
 import type { MessageReader, ReadLimits } from '../../../client/consume/message-reader.ts';
 import { type ConsumedMessage, keptBytes, messageBytes } from '../../../client/messages.ts';
 import { sleep } from '../../../common/async/sleep.ts';
@@ -55,7 +57,7 @@ export function detach(message: ConsumedMessage): void {
   let end = 0;
   const own = (bytes: Buffer | null): Buffer | null => {
     const start = end;
-    end += bytes?.copy(copy, start) ?? 0;
+    if (bytes !== null) end += copyBytes(bytes, copy, start);
     return bytes && copy.subarray(start, end);
   };
   const headers = message.headers.map(({ key, value }) => ({ key, value: own(value) }));

@@ -1,3 +1,4 @@
+import { copyString } from '../../../../protocol/wire/copy.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { Token } from '../../../common/json/json-scanner.ts';
 import { freeMemory } from '../../../common/platform/free-memory.ts';
@@ -40,7 +41,7 @@ export async function listAsJson<T>(
   );
 
   const slices = timeBudget.slices().begin();
-  let at = list.write(start);
+  let at = copyString(list, start);
   let checkedAt = at;
   for (const [index, text] of texts.entries()) {
     if (index > 0) list[at++] = Token.COMMA;
@@ -52,7 +53,7 @@ export async function listAsJson<T>(
     if (text.length === text.buffer.byteLength) freeMemory(text);
     if (slices.isOver) await slices.pause();
   }
-  list.write(end, at);
+  copyString(list, end, at);
   return list;
 }
 

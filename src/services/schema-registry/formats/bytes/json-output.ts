@@ -1,4 +1,5 @@
 /** Writes JSON as UTF-8, exactly as `JSON.stringify` and `toISOString` would, but without making strings. */
+import { copyString } from '../../../../../protocol/wire/copy.ts';
 import { writeEscaped } from '../../../../common/json/json-bytes.ts';
 import { Token } from '../../../../common/json/json-scanner.ts';
 import { checkUtf8, type FloatKind, floatText, POWERS_OF_TEN, SAFE_DIGITS } from '../scalars.ts';
@@ -127,7 +128,7 @@ export function endMap(output: Output, keys: readonly number[]): void {
       const comma = (keys[at + 2] ?? length + 1) - 1;
       entries.set(bytes.toString('latin1', keys[at], keys[at + 1]), bytes.toString('latin1', keys[at], comma));
     }
-    output.length = keys[0]! + bytes.write([...entries.values()].join(), keys[0]!, 'latin1');
+    output.length = keys[0]! + copyString(bytes, [...entries.values()].join(), keys[0]!, 'latin1');
     // The dropped entries still count towards the limit, because it also bounds the work.
     output.limitTo(bytesLeft);
   }

@@ -1,3 +1,5 @@
+import { copyBytes, copyString } from '../../../../../protocol/wire/copy.ts';
+
 /** Thrown if an encoded or decoded value exceeds its size limit. */
 export class ValueTooLargeError extends Error {
   override readonly name = 'ValueTooLargeError';
@@ -51,7 +53,7 @@ export class Output {
     if (needed <= this.bytes.length) return;
 
     const grown = Buffer.alloc(Math.max(needed, 2 * this.bytes.length));
-    this.bytes.copy(grown, 0, 0, this.length);
+    copyBytes(this.bytes, grown, 0, 0, this.length);
     this.bytes = grown;
     this.limitTo(this.bytesLeft);
   }
@@ -70,7 +72,7 @@ export class Output {
 
   ascii(text: string): void {
     const bytes = this.reserve(text.length);
-    if (text.length > SHORT_BYTES) bytes.write(text, this.length, 'latin1');
+    if (text.length > SHORT_BYTES) copyString(bytes, text, this.length, 'latin1');
     else for (let at = 0; at < text.length; at++) bytes[this.length + at] = text.charCodeAt(at);
     this.length += text.length;
   }
