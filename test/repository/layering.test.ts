@@ -215,10 +215,9 @@ const decompressors = [
   ),
   // Logs that only brokers write.
   'broker/coordinator/runtime/load-partition.ts',
-  'broker/peers/idempotency-topic.ts',
+  'broker/peers/internal-partition.ts',
   'broker/raft/logged-batch.ts',
   'broker/scheduler/scheduler-shard.ts',
-  'broker/tier/metadata-topic.ts',
   'services/http/idempotency/key-store.ts',
   // Single values, each with a limit of its own.
   'broker/metrics/client-metrics.ts',
@@ -337,6 +336,8 @@ const mayHavePlainKeys: Readonly<Record<string, readonly string[]>> = {
   'broker/handlers/02-list-offsets.ts': ['FIRST_VERSION'],
   'broker/log/admission/verification.ts': ['byEpoch', ''],
   'broker/tier/partitions/lineage.ts': ['#epochEnds'],
+  // Offsets of a topic that only brokers write.
+  'services/http/idempotency/key-store.ts': [''],
   // At most 2,000 transactional producers, or 500 dead letters.
   'broker/diagnostics/collectors/writes.ts': ['#writers'],
   'broker/share/dead-letters.ts': ['byOffset'],

@@ -27,12 +27,12 @@ import { resetMetadata, restoreLeaderEpochs } from '../metadata/control/reset-co
 import type { Endpoint, MetadataImage } from '../metadata/image/image.ts';
 import { type ScramCredential, scramKey } from '../metadata/image/scram-credentials.ts';
 import { type Activity, watchActivity } from '../metrics/activity.ts';
-import type { IdempotencyTopic } from '../peers/idempotency-topic.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { CertificateExpiry } from '../security/certificate-expiry.ts';
 import type { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
+import type { IdempotencyTopic } from './facade.ts';
 import { type BrokerOptions, type OpenBroker, openBroker } from './open-broker.ts';
 
 export type { BrokerOptions };

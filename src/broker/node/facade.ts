@@ -23,7 +23,7 @@ import type { HttpAuthentication } from '../config/security/http-authentication.
 import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import type { Endpoint } from '../metadata/image/image.ts';
 import type { Activity } from '../metrics/activity.ts';
-import type { IdempotencyTopic, KeyPosition, KeyRecord, StoredKeyRecord } from '../peers/idempotency-topic.ts';
+import type { InternalPartition, StoredInternalRecord } from '../peers/internal-partition.ts';
 import type { Requester } from '../security/authorizer.ts';
 import type { QuotaUsage } from '../security/quotas/budget.ts';
 
@@ -111,4 +111,12 @@ export interface BrokerFacade extends NodeFacade {
   levelsOfRelease(release: string): Map<string, number>;
 }
 
-export type { Activity, HttpAuthentication, IdempotencyTopic, KeyPosition, KeyRecord, QuotaUsage, StoredKeyRecord };
+export interface IdempotencyTopic {
+  /** The topic's `retention.ms`, where −1 means no limit. */
+  retentionMs(): number;
+  createIfMissing(): Promise<void>;
+  /** Returns a new reader and writer of the topic's one partition. */
+  open(reset: () => void, apply: (record: StoredInternalRecord) => void): InternalPartition<void>;
+}
+
+export type { Activity, HttpAuthentication, InternalPartition, QuotaUsage, StoredInternalRecord };

@@ -31,7 +31,7 @@ import { ClientMetrics } from '../metrics/client-metrics.ts';
 import { MirrorWatch } from '../mirroring/watch.ts';
 import { openOwnClient } from '../peers/admin-client.ts';
 import { BrokerClient } from '../peers/broker-client.ts';
-import { IdempotencyTopic } from '../peers/idempotency-topic.ts';
+import { InternalPartition, type InternalPartitionPorts } from '../peers/internal-partition.ts';
 import { LostOffsets } from '../peers/lost-offsets.ts';
 import { ProducerIds } from '../peers/producer-ids.ts';
 import { QueueRetention } from '../peers/queues/queue-retention.ts';
@@ -43,6 +43,7 @@ import { FetchSessionCache } from '../replication/fetch-session.ts';
 import { ParkedRequests } from '../replication/parked-requests.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { BrokerMetadata } from './broker-metadata.ts';
+import type { IdempotencyTopic } from './facade.ts';
 import { advertisedEndpoints } from './listeners.ts';
 import { brokerApis, type NodeApis } from './node-apis.ts';
 import { openCoordinators } from './open-coordinators.ts';
@@ -206,12 +207,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     checkListenerConfigs: (changes: ListenerConfigChanges) =>
       reconfigurables.validateReconfiguration(view.settingsAfter(changes)),
     fetchSessions,
-    idempotencyTopic: new IdempotencyTopic({
-      ...shared,
-      clock,
-      image,
-      retentionMs: () => logConfig(IDEMPOTENCY_KEYS_TOPIC).retentionMs,
-    }),
+    idempotencyTopic: idempotencyTopic(ports, { clock, image, brokerClient: peers.brokerClient }, topics),
     clientMetrics: new ClientMetrics({ clock, random, image, maxBytes: config.telemetryMaxBytes, logger }),
     advertisedListeners: advertisedEndpoints(config, node.boundListeners),
   };
@@ -269,6 +265,21 @@ function openTopicCreation(
   });
 }
 
+function idempotencyTopic(
+  { view }: BrokerPorts,
+  ports: InternalPartitionPorts,
+  topics: TopicCreation,
+): IdempotencyTopic {
+  const topic = IDEMPOTENCY_KEYS_TOPIC;
+  return {
+    retentionMs: () => view.logConfig(topic).retentionMs,
+    createIfMissing: async () => {
+      if (!ports.image().topicsByName.has(topic)) await topics.ensureInternal(topic);
+    },
+    open: (reset, apply) => new InternalPartition(ports, { topic, partition: 0 }, reset, apply),
+  };
+}
+
 async function register({ unlessAborted }: OpenNode, parts: Parts, running: RunningParts): Promise<void> {
   const { config, life, logs, advertisedListeners: endpoints, onlineDirs: logDirs } = parts;
   running.add('registration', () => life.shutDown());
@@ -317,6 +328,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
 
   await metadata.addListener(async (image, delta) => {
     parts.brokerClient.disconnectFromEnded(delta.brokers);
+    parts.brokerClient.disconnectFromDeposed(delta);
     parts.topics.deleted.topicsChanged(delta.topics.values(), image);
     const applied = brokerMetadata.apply(image, delta);
     parts.lostOffsets.metadataChanged(delta, applied);

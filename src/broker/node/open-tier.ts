@@ -9,6 +9,7 @@ import { configResource, type MetadataDelta } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import type { ControllerChannel } from '../peers/controller-channel.ts';
+import { InternalPartition } from '../peers/internal-partition.ts';
 import type { TopicCreation } from '../peers/topic-creation.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { Tier, TierOptions } from '../tier/tier.ts';
@@ -34,6 +35,7 @@ export async function openTier(ports: BrokerPorts, neighbours: Dependencies, mak
   }
 
   const { metadata, channel, brokerClient, topics, ...parts } = neighbours;
+  const image = () => metadata.image();
   const tier = await make({
     ...parts,
     fs,
@@ -44,9 +46,10 @@ export async function openTier(ports: BrokerPorts, neighbours: Dependencies, mak
     nodeId: config.nodeId,
     config: () => view.current(),
     logger: loggers.named('samsa.log'),
-    image: () => metadata.image(),
+    image,
     createTopic: () => topics.createWith(REMOTE_METADATA_TOPIC, []),
-    send: (...request) => brokerClient.send(...request),
+    openPartition: (partition, reset, apply) =>
+      new InternalPartition({ clock, image, brokerClient }, { topic: REMOTE_METADATA_TOPIC, partition }, reset, apply),
     catchUpWithController: async () => {
       const endOffset = await channel.committedOffset();
       await metadata.applied(({ offset }) => offset >= endOffset - 1);

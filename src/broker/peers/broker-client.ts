@@ -5,6 +5,7 @@ import type { Decoded, Encodable, Message } from '../../../protocol/schema/table
 import type { Api } from '../../client/connection/broker-connection.ts';
 import type { Address } from '../../client/connection/client-config.ts';
 import type { BrokerLink } from '../../client/connection/connection-pool.ts';
+import { holdsBrokerState } from '../../common/config/system-topics.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { FrameHandler } from '../../common/net/connection.ts';
@@ -94,6 +95,20 @@ export class BrokerClient {
   disconnectFromEnded(brokers: MetadataDelta['brokers']): void {
     for (const { before, after } of brokers.values()) {
       if (before !== null && before.incarnationId !== after?.incarnationId) this.#brokers.disconnectFrom(before);
+    }
+  }
+
+  /**
+   * Closes the connections of `InternalPartition`, which are named after its topic, to brokers that no longer lead one
+   * of that topic's partitions. A leader that was deposed because it went silent would never respond.
+   */
+  disconnectFromDeposed({ topics, from }: MetadataDelta): void {
+    for (const { before: topic, partitions } of topics.values()) {
+      if (topic === null || !holdsBrokerState(topic.name)) continue;
+      for (const { before, after } of partitions.values()) {
+        const deposed = before !== null && before.leader !== after?.leader && from.brokers.get(before.leader);
+        if (deposed) this.#brokers.disconnectFrom(deposed, `${topic.name} `);
+      }
     }
   }
 

@@ -69,10 +69,10 @@ export class NodeClient {
     this.#connections.disconnect();
   }
 
-  /** Abandons in-flight requests to another node. Later requests reconnect. */
-  disconnectFrom({ endpoints }: Peer): void {
+  /** Abandons in-flight requests to another node, on connections whose name has the prefix. Later requests reconnect. */
+  disconnectFrom({ endpoints }: Peer, prefix = ''): void {
     const address = endpoints.find(({ name }) => name === this.#options.listenerName);
-    if (address !== undefined) this.#connections.disconnect(`${hostAndPort(address.host, address.port)} `);
+    if (address !== undefined) this.#connections.disconnect(`${hostAndPort(address.host, address.port)} ${prefix}`);
   }
 
   /** Rejects all pending and future requests. */

@@ -33,10 +33,16 @@ async function start(settings: Record<string, string> = {}) {
   }
 
   const { idempotencyTopic } = http.broker;
-  const append = idempotencyTopic.append.bind(idempotencyTopic);
-  const appends = vi
-    .spyOn(idempotencyTopic, 'append')
-    .mockImplementation((records) => withFate(() => append(records), new KafkaError('BROKER_NOT_AVAILABLE', 'lost')));
+  const { open } = idempotencyTopic;
+  const appends = vi.fn((append: () => Promise<number>) =>
+    withFate(append, new KafkaError('BROKER_NOT_AVAILABLE', 'lost')),
+  );
+  idempotencyTopic.open = (...listeners) => {
+    const partition = open(...listeners);
+    const append = partition.append.bind(partition);
+    partition.append = (records) => appends(() => append(records));
+    return partition;
+  };
 
   async function newServer(more: Record<string, string> = {}) {
     const all = { 'http.listeners': 'http://127.0.0.1:0', ...settings, ...more };

@@ -12,7 +12,7 @@ function hashOf(number: number): Buffer {
 
 async function start() {
   const { broker } = await startTestBroker();
-  await broker.idempotencyTopic.end();
+  await broker.idempotencyTopic.createIfMissing();
   return (maxKeys = 100_000) =>
     new KeyStore<string>(broker.idempotencyTopic, { maxBytes: maxKeys * 160, keepMs: NEVER_MS }, new SystemClock());
 }

@@ -11,7 +11,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
 import { executeReassignments } from '../../../src/admin/reassignments.ts';
-import { Tier } from '../../../src/broker/tier/tier.ts';
+import { BrokerClient } from '../../../src/broker/peers/broker-client.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';
 import { SECURE } from '../secure-settings.ts';
@@ -66,14 +66,14 @@ it.each([
 
 it('a new replica recovers from a leader election in the remote log metadata topic', async () => {
   let isFenced = false;
-  const { open } = Tier;
-  const spy = vi.spyOn(Tier, 'open').mockImplementation((options) => {
-    const send: typeof options.send = async (...request) => {
-      const response = await options.send(...request);
-      const topics = [{ partitions: [{ errorCode: ErrorCode.FENCED_LEADER_EPOCH }] }];
-      return isFenced ? { ...response, topics } : response;
-    };
-    return open({ ...options, send });
+  const { send } = BrokerClient.prototype;
+  const spy = vi.spyOn(BrokerClient.prototype, 'send');
+  spy.mockImplementation(async function (this: BrokerClient, brokerId, api, body, connection) {
+    const response = await send.call(this, brokerId, api, body, connection);
+    const topics = [{ partitions: [{ errorCode: ErrorCode.FENCED_LEADER_EPOCH }] }];
+    return isFenced && connection === '__remote_log_metadata reader'
+      ? { ...response, topics, responses: topics }
+      : response;
   });
   onTestFinished(() => spy.mockRestore());
   const world = await TieredCluster.start({ brokers: 2 });

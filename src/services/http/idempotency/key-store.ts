@@ -14,8 +14,9 @@
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
-import type { IdempotencyTopic, KeyPosition, KeyRecord, StoredKeyRecord } from '../../../broker/node/facade.ts';
+import type { IdempotencyTopic, InternalPartition, StoredInternalRecord } from '../../../broker/node/facade.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
+import { exponentialBackoff, retry } from '../../../common/async/retry.ts';
 import { IDEMPOTENCY_KEYS_TOPIC } from '../../../common/config/system-topics.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -31,12 +32,12 @@ const RECORD_KEY_BYTES = EXPIRES_AT + 8;
 
 /** The heap usage of one key, whatever the size of its request. */
 const ENTRY_BYTES = 160;
-/** A `Map` holds at most 2^24 entries, and the index may grow beyond the limit. See `#catchUp`. */
+/** A `Map` holds at most 2^24 entries, and the index may grow beyond the limit. See `#apply`. */
 const MAX_KEYS = 2 ** 22;
 /** More keys than the requests in flight can add after the limit has been checked. */
 const SPARE_KEYS = 10_000;
-/** Small, because the records of one fetch are applied without a pause. */
-const FETCH_BYTES = 256 * 1024;
+/** How long a read is retried. This is longer than a planned change of leader takes. */
+const READ_TIMEOUT_MS = 5_000;
 const BATCH_BYTES = 256 * 1024;
 const EXPIRY_INTERVAL_MS = 1000;
 
@@ -53,6 +54,11 @@ export interface KeyLimits {
   readonly keepMs: number;
 }
 
+interface KeyRecord {
+  readonly key: Buffer;
+  readonly value: Buffer;
+}
+
 /** Writes that share one append. Each gets the version that it created, or undefined if it lost. */
 interface WriteBatch {
   readonly records: KeyRecord[];
@@ -62,20 +68,27 @@ interface WriteBatch {
 
 export class KeyStore<Value> {
   readonly #topic: IdempotencyTopic;
+  readonly #partition: InternalPartition<void>;
   readonly #clock: Clock;
   readonly #keepMs: number;
   readonly #maxKeys: number;
   /** By the key's hash, and about in the order of expiry. */
   readonly #index = new Map<string, KeyVersion>();
-  /** Held while the index follows the topic. */
-  readonly #following = new Mutex();
-  #next: KeyPosition = { topicId: '', offset: 0 };
-  #nextRefresh: Promise<void> | undefined;
+  readonly #writing = new Mutex();
+  /**
+   * For each record key of the running append, the outcome of the records with that key, by offset. They may be applied
+   * before the append has returned their offsets.
+   */
+  readonly #outcomes = new Map<string, Map<number, KeyVersion | undefined>>();
   #nextBatch: WriteBatch | undefined;
   #nextExpiryMs = 0;
 
   constructor(topic: IdempotencyTopic, { maxBytes, keepMs }: KeyLimits, clock: Clock) {
     this.#topic = topic;
+    this.#partition = topic.open(
+      () => this.#index.clear(),
+      (record) => this.#apply(record),
+    );
     this.#clock = clock;
     this.#keepMs = keepMs;
     this.#maxKeys = Math.min(Math.floor(maxBytes / ENTRY_BYTES), MAX_KEYS);
@@ -88,12 +101,12 @@ export class KeyStore<Value> {
 
   /** Returns the key's value, as of all writes that any broker has completed. */
   async get(hash: Buffer): Promise<{ readonly version: KeyVersion; readonly value: Value } | undefined> {
-    await this.#refresh();
+    await this.#catchUp();
     const version = this.#index.get(hash.toString('latin1'));
     if (version === undefined || version.expiresMs <= this.#clock.now()) return undefined;
 
-    const [record] = (await this.#topic.read(version.offset, 1)).records;
-    if (record?.offset !== version.offset || hashOf(record) !== hash.toString('latin1')) {
+    const record = await this.#retrying(() => this.#partition.readAt(version.offset));
+    if (!record?.key || !record.value || hashOf(record.key) !== hash.toString('latin1')) {
       throw new KafkaError('BROKER_NOT_AVAILABLE', `${IDEMPOTENCY_KEYS_TOPIC} has lost the record of this key`);
     }
     return { version, value: JSON.parse(inflateRawSync(record.value).toString()) };
@@ -104,7 +117,7 @@ export class KeyStore<Value> {
     const { used, max } = this.usage;
     if (used >= max) throw this.#full('THROTTLING_QUOTA_EXCEEDED');
 
-    const { retentionMs } = this.#topic;
+    const retentionMs = this.#topic.retentionMs();
     if (retentionMs < 0 || retentionMs >= this.#keepMs) return;
     const fix = shellCommand`samsa config set topic ${IDEMPOTENCY_KEYS_TOPIC} retention.ms=${this.#keepMs}`;
     const why = `${IDEMPOTENCY_KEYS_TOPIC} would delete keys before http.idempotence.ms has passed`;
@@ -132,19 +145,10 @@ export class KeyStore<Value> {
     return (await batch.versions)[at];
   }
 
-  /** Reads to the end of the topic. Callers that arrive before the read starts share it. */
-  #refresh(): Promise<void> {
-    this.#nextRefresh ??= this.#following.run(async () => {
-      this.#nextRefresh = undefined;
-      await this.#catchUp(await this.#topic.end());
-    });
-    return this.#nextRefresh;
-  }
-
   #openBatch(): WriteBatch {
     if (this.#nextBatch !== undefined && this.#nextBatch.bytes < BATCH_BYTES) return this.#nextBatch;
     const records: KeyRecord[] = [];
-    const versions = this.#following.run(() => {
+    const versions = this.#writing.run(() => {
       if (this.#nextBatch?.records === records) this.#nextBatch = undefined;
       return this.#append(records);
     });
@@ -153,36 +157,53 @@ export class KeyStore<Value> {
   }
 
   async #append(records: readonly KeyRecord[]): Promise<(KeyVersion | undefined)[]> {
-    const first = await this.#topic.append(records);
-    await this.#catchUp(first);
-    this.#next = { topicId: first.topicId, offset: first.offset + records.length };
-    return records.map((record, at) => this.#apply({ ...record, offset: first.offset + at }));
+    const keys = records.map(({ key }) => key.toString('latin1'));
+    for (const key of keys) this.#outcomes.set(key, new Map());
+    try {
+      const firstOffset = await this.#partition.append(records).catch((cause) => {
+        throw unavailable(cause);
+      });
+      await this.#catchUp();
+      return keys.map((key, at) => {
+        const outcomes = this.#outcomes.get(key)!;
+        if (!outcomes.has(firstOffset + at)) throw unavailable('it has lost a record');
+        return outcomes.get(firstOffset + at);
+      });
+    } finally {
+      this.#outcomes.clear();
+    }
   }
 
-  /** Applies the records before `end`. */
-  async #catchUp(end: KeyPosition): Promise<void> {
-    const { topicId } = end;
-    if (topicId !== this.#next.topicId || end.offset < this.#next.offset) {
-      this.#index.clear();
-      this.#next = { topicId, offset: 0 };
-    }
+  #catchUp(): Promise<void> {
+    return this.#retrying(async () => {
+      await this.#topic.createIfMissing();
+      await this.#partition.catchUp();
+    });
+  }
 
-    while (this.#next.offset < end.offset) {
-      // Brokers with a larger heap can store more keys than this one can hold. It then waits for some to expire,
-      // and cannot tell whether a request is a repeat, so this must not be a client error.
-      if (this.usage.used > this.#maxKeys + SPARE_KEYS) throw this.#full('BROKER_NOT_AVAILABLE');
-      const { records, nextOffset } = await this.#topic.read(this.#next.offset, FETCH_BYTES);
-      for (const record of records) if (record.offset < end.offset) this.#apply(record);
-      this.#next = { topicId, offset: Math.min(nextOffset, end.offset) };
-    }
+  /** The timeout starts at the first failure, because a request to a silent leader fails only once it has a successor. */
+  #retrying<T>(read: () => Promise<T>): Promise<T> {
+    let endMs: number | undefined;
+    return retry(this.#clock, read, (cause, retries) => {
+      if (cause instanceof KafkaError && cause.error === 'BROKER_NOT_AVAILABLE') throw cause;
+      endMs ??= this.#clock.monotonic() + READ_TIMEOUT_MS;
+      if (this.#clock.monotonic() >= endMs) throw unavailable(cause);
+      return exponentialBackoff(10, 500, retries);
+    });
+  }
+
+  #apply({ key, offset }: StoredInternalRecord): void {
+    // Brokers with a larger heap can store more keys than this one can hold. It then waits for some to expire,
+    // and cannot tell whether a request is a repeat, so this must not be a client error.
+    if (this.usage.used > this.#maxKeys + SPARE_KEYS) throw this.#full('BROKER_NOT_AVAILABLE');
+    if (key?.length !== RECORD_KEY_BYTES || key[0] !== FORMAT) return;
+    const version = this.#compareAndSet(key, offset);
+    this.#outcomes.get(key.toString('latin1'))?.set(offset, version);
   }
 
   /** Returns the record's version, or undefined if it lost. The result does not depend on this broker's clock. */
-  #apply(record: StoredKeyRecord): KeyVersion | undefined {
-    const { key, offset } = record;
-    if (key.length !== RECORD_KEY_BYTES || key[0] !== FORMAT) return undefined;
-
-    const hash = hashOf(record);
+  #compareAndSet(key: Buffer, offset: number): KeyVersion | undefined {
+    const hash = hashOf(key);
     const current = this.#index.get(hash);
     const isLive = current !== undefined && current.expiresMs > key.readDoubleBE(WRITTEN_AT);
     if (isLive && current.offset !== key.readDoubleBE(REPLACED_AT)) return undefined;
@@ -212,6 +233,13 @@ export class KeyStore<Value> {
   }
 }
 
-function hashOf({ key }: KeyRecord): string {
+/** The error is BROKER_NOT_AVAILABLE, so that no caller mistakes it for one of its own topic. */
+function unavailable(cause: unknown): KafkaError {
+  const why = cause instanceof Error ? cause.message : String(cause);
+  const message = `the topic ${IDEMPOTENCY_KEYS_TOPIC} is not available (${why}); repeat the request with the same Idempotency-Key`;
+  return new KafkaError('BROKER_NOT_AVAILABLE', message, { cause });
+}
+
+function hashOf(key: Buffer): string {
   return key.toString('latin1', HASH_AT, REPLACED_AT);
 }
