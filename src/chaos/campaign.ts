@@ -4,7 +4,7 @@ import { delivered } from './input/input.ts';
 import { type Setup, splitIgnore } from './options.ts';
 import { countItems, fieldsOf, isRecord, isWithin } from './outputs/item.ts';
 import { ignoredPaths } from './outputs/scope.ts';
-import { withOrderOf, withRebatchedRun } from './reference/batches.ts';
+import { withRebatchedRun } from './reference/batches.ts';
 import { runControl, type Suspects } from './reference/control.ts';
 import {
   confirmReference,
@@ -83,7 +83,7 @@ export class Campaign {
       onProgress(`Repeating the fault up to ${trials.length} times, because a run can miss a race`);
     }
     for (const [index, trial] of trials.entries()) {
-      const run = await this.#try(trial, reference);
+      const run = await this.#try(trial);
       this.#runs.push(run);
       const text = [run.description, remarksOn(run)].filter(Boolean).join(': ');
       this.#host.onResult(run.status, `${index + 1}/${trials.length} ${text}`);
@@ -115,11 +115,10 @@ export class Campaign {
     };
   }
 
-  /** @param initial the reference as it was before the first trial */
-  async #try(trial: Trial, initial: Reference): Promise<RunResult> {
+  async #try(trial: Trial): Promise<RunResult> {
     const { clock, saveJournal } = this.#setup;
     const startedMs = clock.now();
-    const reference = await this.#referenceFor(trial, initial);
+    const reference = await this.#referenceFor(trial);
     const { outcome, excuses } = await repeatUnlessPassed(
       this.#setup,
       () => runTrial(this.#setup, reference, trial),
@@ -143,9 +142,8 @@ export class Campaign {
     return { ...run, logFile: await saveJournal(trial.id, [...heading, '', ...outcome.journal.finish()]) };
   }
 
-  async #referenceFor({ fault, moment }: Trial, initial: Reference): Promise<Reference> {
+  async #referenceFor({ moment }: Trial): Promise<Reference> {
     const { ordinary, whole } = this.#references;
-    if (fault === 'rebatch') return withOrderOf(initial, ordinary!);
     if (moment !== 'whole-input' && moment !== 'in-waves') return ordinary!;
     if (whole !== undefined) return whole;
     this.#setup.onProgress(`Running the application without faults on all ${ordinary!.backlog.length} records`);

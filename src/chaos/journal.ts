@@ -4,6 +4,7 @@ import { printableLine } from '../common/platform/printable.ts';
 
 /** Each source has its own limit, so that a log in a retry loop does not displace the others. */
 const MAX_LINES_PER_SOURCE = 20_000;
+/** Limits the lines that a program prints. Records and calls are kept whole. */
 const MAX_LINE_LENGTH = 2000;
 
 /** Everything that happens in one run, by time: input, requests, faults, and the log of every instance. */
@@ -23,7 +24,7 @@ export class Journal {
       const count = (this.#counts.get(source) ?? 0) + 1;
       if (count > MAX_LINES_PER_SOURCE) return;
       this.#counts.set(source, count);
-      const kept = count < MAX_LINES_PER_SOURCE ? line.slice(0, MAX_LINE_LENGTH) : '(further lines are omitted)';
+      const kept = count < MAX_LINES_PER_SOURCE ? line : '(further lines are omitted)';
       this.#entries.push({ timeMs, source, text: kept });
     }
   }
@@ -32,7 +33,7 @@ export class Journal {
   write(source: string, chunk: string): void {
     const text = (this.#unfinished.get(source) ?? '') + chunk;
     const end = text.lastIndexOf('\n') + 1;
-    this.add(source, text.slice(0, end));
+    for (const line of text.slice(0, end).split('\n')) this.add(source, line.trimEnd().slice(0, MAX_LINE_LENGTH));
     this.#unfinished.set(source, text.slice(end, end + MAX_LINE_LENGTH));
   }
 

@@ -10,7 +10,6 @@ import { endOf } from './processes/application.ts';
 import type { ProcessTree } from './processes/process-tree.ts';
 import type { Reference } from './reference/reference.ts';
 import { assumingSequences } from './reference/sequences.ts';
-import type { Entry } from './run/history.ts';
 import { queueLetterTopicsOf, readOutputs, readWrites } from './run/read-outputs.ts';
 import { type Conditions, failureOf, Run } from './run/run.ts';
 import { type PendingOutput, seconds, type WaitOutcome } from './run/timing.ts';
@@ -32,11 +31,10 @@ export interface Outcome {
   /** Undefined if the fault could not be injected. The notes say why. */
   readonly evidence: Evidence | undefined;
   readonly notes: readonly string[];
-  readonly timeline: readonly Entry[];
   readonly log: readonly string[];
   readonly checkLog: readonly string[];
-  /** How long the application had made no progress when the run ended. */
-  readonly waitedMs: number;
+  /** The timeout that was in effect. The default grows on a slow machine. */
+  readonly timeoutMs: number;
 }
 
 export interface RecordedOutcome extends Outcome {
@@ -46,16 +44,16 @@ export interface RecordedOutcome extends Outcome {
 
 export function runTrial(setup: Setup, reference: Reference, trial: Trial): Promise<RecordedOutcome> {
   return Run.of(setup, reference, delivered(reference.waves, trial.delivery), async (run) => {
-    const { notes, history, journal } = run;
+    const { notes, journal, timing } = run;
     const obstacle = await INJECT[trial.fault](run, trial, reference);
-    const outcome = { trial, notes, journal, timeline: history.timeline };
+    const outcome = { trial, notes, journal, timeoutMs: timing.timeoutMs };
     if (obstacle === undefined) {
       const recovery = await new Recovery(run, reference).supervise();
       return { ...outcome, ...recovery, conditions: run.conditions };
     }
     if (obstacle === NOT_REACHED) expectNormalEnd(run);
     const { conditions } = run;
-    return { ...outcome, conditions, evidence: undefined, notes: [obstacle], log: [], checkLog: [], waitedMs: 0 };
+    return { ...outcome, conditions, evidence: undefined, notes: [obstacle], log: [], checkLog: [] };
   });
 }
 
@@ -93,14 +91,14 @@ class Recovery {
     this.#hasBadRecord = run.history.traits.has('bad-record');
   }
 
-  async supervise(): Promise<Pick<Outcome, 'evidence' | 'log' | 'checkLog' | 'waitedMs'>> {
+  async supervise(): Promise<Pick<Outcome, 'evidence' | 'log' | 'checkLog'>> {
     const run = this.#run;
     const isUnfinished = !(await this.#restartUntilFinished());
     const { evidence, stateFailure, checkLog, outstanding } = this.#latest ?? (await this.#observe());
     if (stateFailure !== undefined && !isUnfinished) {
       throw new UntestableError(failureOf('--state', stateFailure, ' after the fault had ended.'), run.log);
     }
-    const result = { log: this.#log ?? run.firstLog, checkLog, waitedMs: run.timing.stalledMs };
+    const result = { log: this.#log ?? run.firstLog, checkLog };
     // Some applications flush only when they shut down.
     if (outstanding !== undefined && !isUnfinished) await run.stop();
     const outputs = new Map([...evidence.outputs, ...(await readWrites(run))]);
@@ -200,7 +198,7 @@ class Recovery {
   async #observe(): Promise<Observation> {
     const run = this.#run;
     const { flags } = run.setup;
-    const { readTopics, writtenTopics, transactionalTopics, traits, timeline, crash } = run.history;
+    const { readTopics, writtenTopics, transactionalTopics, traits, timeline } = run.history;
     const checked = flags.check === undefined ? undefined : await run.shell(flags.check);
     const { outputs, stateFailure } = await readOutputs(run);
     const lookups = this.#reference.init.topics?.filter(({ records }) => records?.length) ?? [];
@@ -219,7 +217,6 @@ class Recovery {
       isCheckPassed: checked && checked.exit === 0,
       traits: new Set([...traits, ...this.#reference.traits]),
       timeline,
-      crash,
     };
     const outstanding: PendingOutput | undefined =
       stateFailure === undefined

@@ -49,12 +49,13 @@ test('with exactly-once, the advice on a duplicated event does not accept a doub
 });
 
 test('a printed line keeps the entries that the option already has', () => {
-  const { advice } = verdict([expecting(charges)], charges.slice(1), {}, { accept: ['acks-1'] });
-  expect(lastLine(advice)).toBe('accept: [acks-1, lost in POST /charges]');
+  const { advice } = verdict([expecting(charges)], [...charges, charges[0]!], {}, { accept: ['acks-1'] });
+  expect(lastLine(advice)).toBe('accept: [acks-1, repeated in POST /charges]');
   expect(advice).toContain('Replace the line');
 });
 
-test('accepting a lost record is never advised', () => {
+test('accepting a lost record or call is never advised', () => {
+  expect(verdict([expecting(charges)], []).advice).toBeNull();
   expect(verdict([expecting(invoices), expecting(charges)], []).advice).toBeNull();
 });
 
@@ -183,10 +184,11 @@ describe('the line for no', () => {
     ['an overwritten row', [rowsOf('ada|paid')], rowsOf('ada|void'), having('two-instances'), 'changed'],
     ['the order of a list', [list('x', 'y')], list('y', 'x'), {}, 'stale'],
   ])('turns the question about %s into a failure that shows the difference', (_, outputs, written, facts, problem) => {
-    const reference = outputs.map((items) => expecting(items));
-    const judged = (flags = {}) => verdict(reference, [...orders, ...written], facts, flags, [fetch(0, 2)]);
-    const { status, question } = judged();
-    expect(status).toBe('undecided');
+    const reference = outputs.map((items) => expecting(items, { interim: rowsOf('ada|void') }));
+    const judged = (flags = {}) =>
+      verdict(reference, [...orders, ...written], { ...facts, timeline: [fetch(0, 2)] }, flags);
+    const { status, question, timeline } = judged();
+    expect([status, timeline]).toEqual(['undecided', ['Fetch']]);
 
     const result = judged(parse(/^reject: .*/m.exec(question!)![0]));
     expect(result).toMatchObject({ status: 'failed', problem, question: null, timeline: ['Fetch'] });

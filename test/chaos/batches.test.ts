@@ -4,7 +4,7 @@ import type { ChaosFlags } from '../../src/chaos/options.ts';
 import { compareContents } from '../../src/chaos/outputs/contents.ts';
 import { exactly, valuesIn } from '../../src/chaos/outputs/expected.ts';
 import { callsOf, type Item, rowsOf } from '../../src/chaos/outputs/item.ts';
-import { agreeAcrossBatches, withOrderOf, withRebatchedRun } from '../../src/chaos/reference/batches.ts';
+import { agreeAcrossBatches, withRebatchedRun } from '../../src/chaos/reference/batches.ts';
 import type { Trait } from '../../src/chaos/run/history.ts';
 import { call, expecting, inTopic, record, verdict } from './items.ts';
 
@@ -180,7 +180,6 @@ describe('a run whose only fault is its batches', () => {
     const calls = [call('DELETE /customers/ada'), call('PUT /customers/ada', { name: 'Ada' })];
     const expected = expecting(calls);
     const confirmed = agreeAcrossBatches(expected, calls.toReversed(), { waves: [], traits: new Set() });
-    const { outputs } = withOrderOf({ outputs: [expected] }, { outputs: [confirmed] });
-    expect(verdict(outputs, [...orders, ...calls.toReversed()], REBATCHED)).toMatchObject({ problem: 'stale' });
+    expect(verdict([confirmed], [...orders, ...calls.toReversed()], REBATCHED)).toMatchObject({ problem: 'stale' });
   });
 });

@@ -8,14 +8,14 @@ import { expecting, record } from './items.ts';
 const difference = (expected: Item[], actual: Item[], options: Partial<ExpectedOutput> = {}) =>
   compare(expecting(expected, options), actual);
 
-const NONE = { missing: [], unexpected: [], duplicates: [] };
+const NONE = { missing: [], unexpected: [], duplicates: [], regrouped: expect.anything() };
 const a = record('a', '1');
 const b = record('b', '1');
 const c = record('c', '1');
 
 test('records are compared in any order, and each copy counts', () => {
   expect(difference([a, b], [b, a])).toEqual(NONE);
-  expect(difference([a, a, b], [a, b, b, c])).toEqual({ missing: [a], unexpected: [c], duplicates: [b] });
+  expect(difference([a, a, b], [a, b, b, c])).toEqual({ ...NONE, missing: [a], unexpected: [c], duplicates: [b] });
 });
 
 test('headers are compared by name, unless they are ignored', () => {

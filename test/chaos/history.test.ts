@@ -72,7 +72,7 @@ test.each<[(offset: number) => Event[], string[]]>([
   const work = ORDERS.flatMap((_, offset) => [fetch(offset), ...commitAt(offset + 1)]);
   const { timeline } = historyOf(['input keeps arriving', ...work]);
   const items = [...ORDERS, ...INVOICES.toSpliced(10, 1)];
-  const excerpt = verdict([expecting(INVOICES)], items, {}, {}, timeline).timeline;
+  const excerpt = verdict([expecting(INVOICES)], items, { timeline }).timeline;
   expect(excerpt.slice(4, -3)).toEqual(['…', 'Fetch orders-0 offset 10', ...lines, '…']);
   expect(excerpt.slice(-lines.length)).toEqual(lines.map((line) => line.replace('11', '20')));
 });

@@ -2,7 +2,6 @@ import type { ChaosFlags } from '../../src/chaos/options.ts';
 import { type ExpectedOutput, exactly } from '../../src/chaos/outputs/expected.ts';
 import type { Item } from '../../src/chaos/outputs/item.ts';
 import { resultOf } from '../../src/chaos/report/result.ts';
-import type { Entry } from '../../src/chaos/run/history.ts';
 import type { Evidence } from '../../src/chaos/verdict/evidence.ts';
 
 export function record(key: string | null, value: string | object, headers = {}): Item {
@@ -39,7 +38,6 @@ export function evidenceOf(reference: ExpectedOutput[], items: Item[], facts: Pa
     isCheckPassed: undefined,
     traits: new Set(),
     timeline: [],
-    crash: undefined,
     ...facts,
   };
 }
@@ -50,7 +48,6 @@ export function verdict(
   items: Item[],
   facts: Partial<Evidence> = {},
   flags: ChaosFlags = {},
-  timeline: readonly Entry[] = [],
 ) {
   const evidence = evidenceOf(reference, items, facts);
   const trial = {
@@ -62,5 +59,5 @@ export function verdict(
     targets: [],
     dependency: undefined,
   } as const;
-  return resultOf({ trial, evidence, notes: [], timeline, log: [], checkLog: [], waitedMs: 20_000 }, reference, flags);
+  return resultOf({ trial, evidence, notes: [], log: [], checkLog: [], timeoutMs: 20_000 }, reference, flags);
 }

@@ -9,7 +9,7 @@ import { evidenceOf, expecting, inTopic, record } from './items.ts';
 
 const INPUT = inTopic('orders', ...[100, 200, 400].map((cents) => record('ada', { cents })));
 const INVOICES = inTopic('invoices', record('ada', 'paid'));
-const CRASH = { crash: { fetched: new Map(), committed: new Map(), resumed: new Map() } };
+const CRASH = { traits: new Set(['restarted'] as const) };
 const STATE = { state: ['cat totals'] };
 const PROXY = { ...STATE, proxy: ['6380:localhost:6379'] };
 

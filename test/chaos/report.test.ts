@@ -15,9 +15,13 @@ function runWith(calls: Item[], reference = [charge]): RunResult {
   return { ...verdict([expecting(reference)], calls), replay: 'samsa chaos --replay', logFile: 'log', durationMs: 0 };
 }
 
-function linesOf(status: Report['status'], runs: RunResult[], warnings: Report['warnings'] = []): string[] {
+function linesOf(status: Report['status'], runs: RunResult[], warnings: Report['warnings'] = [], flags = {}): string[] {
   const properties = summarize(runs);
-  return reportLines({ status, error: null, properties, warnings, excused: [], notTested: ['pause'], runs }, String);
+  return reportLines(
+    { status, error: null, properties, warnings, excused: [], notTested: ['pause'], runs },
+    flags,
+    String,
+  );
 }
 
 test.each([
@@ -59,20 +63,20 @@ test('a repeated token request in the first run does not hide a double charge in
   expect(linesOf('passed', runs)).toContain('  api: POST /charges = {}');
 });
 
-test('the diagnosis of a failure follows the rest of the report, and ends with its replay command', () => {
+test('the diagnosis of a failure follows all lists, and ends with its replay command', () => {
   const lines = linesOf('failed', [warned, failed]);
-  expect(lines.filter((line) => /^(Not tested|Warnings|Missing|Failed):/.test(line))).toEqual([
+  expect(lines.filter((line) => /^(Not tested|Warnings|Missing|Failed|2 runs):/.test(line))).toEqual([
     'Not tested:',
     'Warnings:',
-    'Missing:',
     'Failed:',
-  ]);
-  expect(lines.slice(-6)).toEqual([
-    '  output was lost in 1 run: kill [lost]',
-    '',
     '2 runs: 1 with warnings, 1 failed.',
-    '',
-    'Replay:',
-    '  samsa chaos --replay',
+    'Missing:',
   ]);
+  expect(lines.slice(-2)).toEqual(['Replay:', '  samsa chaos --replay']);
+});
+
+test('--exactly-once is advised only if it is not set', () => {
+  const advice = 'If duplicates are a bug, add --exactly-once.';
+  expect(linesOf('passed', [warned])).toContain(advice);
+  expect(linesOf('passed', [warned], [], { exactlyOnce: true })).not.toContain(advice);
 });

@@ -173,10 +173,11 @@ test('a path that ends with an old PUT fails', async () => {
   });
 });
 
-test('the line that is printed for a missing call covers other orders, and no other output', async () => {
+test('an answer about a missing call covers other orders, and no other output', async () => {
   await forAny(['charge', 'paid'], (service, effect) => {
-    const { question, advice } = service.judge({ [effect]: [] }, {}, 1);
-    const flags = parse((question ?? advice)!.split('\n').at(-1)!);
+    const { question, missing } = service.judge({ [effect]: [] }, {}, 1);
+    const documented = () => `accept: ['lost in ${String(missing[0]!.key).replace(/[^/]*\d[^/]*/g, '*')}']`;
+    const flags = parse(question?.split('\n').at(-1) ?? documented());
     expect(service.judge({ [effect]: [] }, flags, 2).status).toBe('passed');
     expect(service.judge({ [effect]: [], shipped: [] }, flags, 2).status).toBe('failed');
   });

@@ -25,9 +25,8 @@ export function called(outcome: CallEvent['outcome'], ...items: Item[]): Entry {
   return { text: `call (${outcome})`, isAction: false, call: { items, outcome } };
 }
 
-export function history(...steps: Step[]): Pick<Evidence, 'timeline' | 'traits' | 'crash'> {
+export function history(...steps: Step[]): Pick<Evidence, 'timeline' | 'traits'> {
   const timeline = steps.map((step) => (typeof step === 'string' ? { text: step, isAction: true, trait: step } : step));
   const traits = new Set(steps.filter((step) => typeof step === 'string'));
-  const crash = { fetched: new Map(), committed: new Map(), resumed: new Map() };
-  return { timeline, traits, crash: traits.has('restarted') ? crash : undefined };
+  return { timeline, traits };
 }

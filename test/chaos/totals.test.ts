@@ -7,12 +7,8 @@ import { called, commit, fetch, history } from './timelines.ts';
 
 const payments = (...amounts: number[]) => inTopic('orders', ...amounts.map((cents) => record('ada', { cents })));
 const having = (...traits: Trait[]) => ({ traits: new Set(traits) });
-const offsets = (offset: number) => new Map([['orders-0', offset]]);
 /** The last of three records is delivered again. */
-const CRASH = {
-  ...history(fetch(0, 2), commit(2), 'restarted', fetch(2), commit(3)),
-  crash: { fetched: offsets(3), committed: offsets(2), resumed: offsets(2) },
-};
+const CRASH = history(fetch(0, 2), commit(2), 'restarted', 'redelivery', fetch(2), commit(3));
 const LOST_RESPONSE = history(fetch(0, 2), called('response lost'), 'call-unconfirmed', commit(3));
 
 function judged(amounts: number[], versions: string[], found: string, facts: Partial<Evidence>) {
@@ -30,7 +26,7 @@ test.each([
   ['lacks a redelivered amount', ['ada|700'], 'ada|300', CRASH, /marked as done before/],
   ['equals an earlier version', ['ada|300', 'ada|700'], 'ada|300', CRASH, /marked as done before/],
   ['lacks a committed amount', ['ada|700'], 'ada|500', CRASH, /^A total lacks the effect/],
-  ['is the only column', ['700'], '800', {}, /^A total includes the effect of some input twice/],
+  ['is the only column', ['700'], '800', {}, /^A write takes effect twice/],
   ['is not the sum of its input', ['ada|55'], 'ada|66', LOST_RESPONSE, /shows no cause/],
 ])('a total that %s gets the matching cause, and no advice to ignore it', (_, versions, found, facts, cause) => {
   expect(judged([100, 200, 400], versions, found, facts)).toMatchObject({
@@ -135,20 +131,27 @@ describe('a total in a topic', () => {
     transactionalTopics: new Set(['totals']),
   });
 
-  test.each([[[450, 799]], [[450]], [[450, 1249, 450]]])(
-    'fails as %j after a pause if it is transactional',
-    (values) => {
-      expect(leaving(values, paused())).toMatchObject({ status: 'failed', question: null, advice: null });
-      expect(leaving(values, { ...paused(), transactionalTopics: new Set(['other']) }).status).not.toBe('failed');
-    },
-  );
+  test('fails after a pause if it has a value that the reference never had, even outside a transaction', () => {
+    for (const facts of [paused(), having('two-instances')]) {
+      expect(leaving([450, 799], facts)).toMatchObject({ status: 'failed', question: null, advice: null });
+    }
+  });
+
+  test.each([[[450]], [[450, 1249, 450]]])('fails as %j after a pause if it is transactional', (values) => {
+    expect(leaving(values, paused())).toMatchObject({ status: 'failed', question: null, advice: null });
+    expect(leaving(values, { ...paused(), transactionalTopics: new Set(['other']) }).status).not.toBe('failed');
+  });
 
   test.each([
     [[450, 799], paused(), /^A total lacks the effect/],
     [[450, 1249, 450], paused('no-generation'), /group metadata/],
     [[450, 799], paused('streams'), /state store, not in a field.*changelog/],
-    [[450, 799], { ...CRASH, ...having('streams', 'state-store') }, /changelog.*processing\.guarantee/],
-    [[450, 1699], { ...CRASH, ...having('streams', 'state-store') }, /twice.*processing\.guarantee/],
+    [
+      [450, 799],
+      { ...CRASH, ...having(...CRASH.traits, 'streams', 'state-store') },
+      /changelog.*processing\.guarantee/,
+    ],
+    [[450, 1699], { ...CRASH, ...having(...CRASH.traits, 'streams', 'state-store') }, /twice.*processing\.guarantee/],
     [[450, 1249, 450], having('streams', 'two-instances'), /old instance.*processing\.guarantee/],
   ])('gets advice that fits the application for %j (%#)', (values, facts, cause) => {
     expect(leaving(values, facts).likelyMistake).toMatch(cause);

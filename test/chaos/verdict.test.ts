@@ -279,8 +279,14 @@ describe('a row with an earlier value', () => {
 
   test('is a warning if a paused instance wrote it, unlike any other value', () => {
     expect(leaving('ada|created', 'two-instances')).toMatchObject(warned('reordered'));
-    expect(leaving('ada|void', 'two-instances').status).toBe('undecided');
+    expect(leaving('ada|void', 'two-instances')).toMatchObject(failed('changed'));
     expect(leaving('commit failed', 'two-instances')).toMatchObject(failed('lost'));
+  });
+
+  test('is a question only if a run without faults has had that value', () => {
+    const reference = [expecting(rowsOf('tea|10'), { interim: rowsOf('tea|5\ntea|12') })];
+    const statusWith = (state: string) => verdict(reference, rowsOf(state), having('two-instances')).status;
+    expect([statusWith('tea|5'), statusWith('tea|3')]).toEqual(['undecided', 'failed']);
   });
 });
 

@@ -14,7 +14,7 @@ import { assertFails, assertPasses, HERE, Project, type Result } from './support
 /** With only three records, `samsa chaos` must release two at once to form a batch. */
 const ORDERS = ['ada', 'ada', 'bob'].map((key, index) => ({ key, value: { json: { id: `order-${index}` } } }));
 const ROWS = { before: 'rm -f row*; : > rows', state: 'cat row*' };
-const ABANDONED = /^After SIGTERM, the application commits records that it has not finished/;
+const ABANDONED = /^After SIGTERM, .* the application commits records that it has not finished/;
 
 interface Bug {
   readonly dependency?: 'api' | 'proxy';

@@ -56,7 +56,7 @@ const BUGS: Record<string, Bug> = {
     design: 'cancelled-write',
     fault: 'terminate-in-outage:mid-input:1',
     problem: 'lost',
-    cause: /^During its shutdown/,
+    cause: /^A write fails or is cancelled/,
   },
   'drops a batch when its queue is full': {
     design: 'batch-queue',

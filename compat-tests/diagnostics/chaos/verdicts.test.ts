@@ -54,7 +54,7 @@ const SERVICES: Record<string, Service> = {
     fault: 'lose-call-response:at-call:1',
     problem: 'lost',
     // The default plan responds with HTTP 500 first, which this service ignores too.
-    cause: targeted ? /connection error may be swallowed/ : /^An HTTP error is taken for a success/,
+    cause: targeted ? /connection error may be swallowed/ : /HTTP error is taken for a success/,
   },
   cancels: { fault: FAILED_CALL, problem: 'changed' },
   compensates: {
@@ -74,11 +74,7 @@ const SERVICES: Record<string, Service> = {
     problem: 'repeated',
     advice: { option: 'accept', entry: 'repeated in POST /oauth/token' },
   },
-  'best-effort': {
-    fault: 'fail-call:at-call:2',
-    problem: 'lost',
-    advice: { option: 'accept', entry: 'lost in POST /analytics', fault: FAILED_CALL },
-  },
+  'best-effort': { config: { accept: ['lost in POST /analytics'] }, fault: 'fail-call:at-call:2', problem: 'lost' },
   'reports-retry': {
     fault: FAILED_CALL,
     problem: 'changed',

@@ -22,43 +22,41 @@ export interface Reordering {
   readonly isStale: boolean;
 }
 
+export interface Comparison extends Difference {
+  /** The items that differ if another division into batches counts too. */
+  readonly regrouped: Difference;
+}
+
 /** @param isOptional of several equal items, the optional ones are the first to count as missing */
 export function compare(
   expected: ExpectedOutput,
   actual: readonly Item[],
   isOptional: (item: Item) => boolean = () => false,
-): Difference {
-  const requiredFirst = expected.items.toSorted((a, b) => Number(isOptional(a)) - Number(isOptional(b)));
+): Comparison {
+  const identify = identifier(expected);
   const flaws = flawsOf(expected, actual);
+  const wanted = expected.items.toSorted((a, b) => Number(isOptional(a)) - Number(isOptional(b)));
   const sound = actual.filter((item) => !flaws.has(item));
-  let difference = differenceAcrossBatches(requiredFirst, sound, expected);
-  if (expected.isTable && !isEquivalent(difference) && expected.items.every(({ key }) => key !== null)) {
-    difference = differenceAcrossBatches(latestByKey(expected.items), latestByKey(sound), expected);
+  let regrouped = differenceOf(wanted, sound, identify);
+  if (expected.isTable && !isEquivalent(regrouped) && expected.items.every(({ key }) => key !== null)) {
+    regrouped = differenceOf(latestByKey(expected.items), latestByKey(sound), identify);
   }
-  return { ...difference, unexpected: [...difference.unexpected, ...flaws.keys()] };
-}
+  regrouped = { ...regrouped, unexpected: [...regrouped.unexpected, ...flaws.keys()] };
 
-/** Like `compare`, but another division into batches counts as a difference. */
-export function compareWithBatches(expected: ExpectedOutput, actual: readonly Item[]): Difference {
-  return compare({ ...expected, batchings: [] }, actual);
-}
-
-function differenceAcrossBatches(
-  wanted: readonly Item[],
-  found: readonly Item[],
-  expected: ExpectedOutput,
-): Difference {
-  let difference = differenceOf(wanted, found, identifier(expected));
+  let difference = regrouped;
   for (const batching of expected.batchings) {
     const isOwn = (item: Item): boolean => isInOutput(item, batching.output);
-    const own = compareContents(wanted.filter(isOwn), found.filter(isOwn), batching, expected);
+    const isFlawed = (item: Item): boolean =>
+      flaws.get(item)?.some((flaw) => !batching.toleratedFlaws.includes(flaw)) ?? false;
+    const found = actual.filter((item) => isOwn(item) && !isFlawed(item));
+    const own = compareContents(wanted.filter(isOwn), found, batching, expected);
     const merged = (kind: keyof Difference): Item[] => [
-      ...difference[kind].filter((item) => !isOwn(item)),
+      ...difference[kind].filter((item) => !isOwn(item) || isFlawed(item)),
       ...own[kind],
     ];
     difference = { missing: merged('missing'), unexpected: merged('unexpected'), duplicates: merged('duplicates') };
   }
-  return difference;
+  return { ...difference, regrouped };
 }
 
 /** Whether there is no difference apart from duplicates. */

@@ -36,6 +36,8 @@ export interface ExpectedOutput {
   readonly items: readonly Item[];
   /** Earlier versions of the items, which later input has overwritten. */
   readonly superseded: readonly Item[];
+  /** The versions that runs with other batches have had on the way. Only these can be the old value of a paused instance. */
+  readonly interim: readonly Item[];
   /** The `ignore` entries, and the generated fields that differ between runs without faults. */
   readonly ignored: readonly string[];
   /** The ignored fields in which only IDs and timestamps are masked. The rest of their text is compared. */
@@ -68,6 +70,7 @@ export function exactly(topic: string, items: readonly Item[]): ExpectedOutput {
     topic,
     items,
     superseded: [],
+    interim: [],
     ignored: [],
     masked: [],
     generatedIds: [],
@@ -198,9 +201,7 @@ export function flawsOf(expected: ExpectedOutput, actual: readonly Item[]): Map<
   const entries = actual.map((item) => {
     const originals = byIdentity.get(identify(item));
     const flaws = originals === undefined ? [] : fieldsIn(originals).flatMap((field) => flawAt(field, item) ?? []);
-    const batchings = expected.batchings.filter(({ output }) => isInOutput(item, output));
-    const tolerated = [expected, ...batchings].flatMap(({ toleratedFlaws }) => toleratedFlaws);
-    return [item, flaws.filter((flaw) => !tolerated.includes(flaw))] as const;
+    return [item, flaws.filter((flaw) => !expected.toleratedFlaws.includes(flaw))] as const;
   });
   return new Map(entries.filter(([, flaws]) => flaws.length > 0));
 }

@@ -1,7 +1,7 @@
 /** Finds the outputs that depend on the batches, and what they contain whatever the batches are (ADR 0141). */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Wave } from '../input/input.ts';
-import { compareWithBatches } from '../outputs/compare.ts';
+import { compare } from '../outputs/compare.ts';
 import { compareSums, type Word, wordsByPath } from '../outputs/contents.ts';
 import { type Batching, type ExpectedOutput, flawsOf, identifier, REUSED } from '../outputs/expected.ts';
 import type { Item, Outputs } from '../outputs/item.ts';
@@ -25,31 +25,24 @@ export function agreeAcrossBatches(known: ExpectedOutput, other: readonly Item[]
   return withBatchings(agreeOnIds(known, other, context), other, context);
 }
 
-/** Learns from a run whose only fault was its delivery. It does not excuse an order, which that run is to test. */
+/** Learns from a run whose only fault was its delivery. */
 export function withRebatchedRun<T extends Context & Expecting>(reference: T, written: Outputs): T {
   const outputs = reference.outputs.map((known) => {
     const other = written.get(known.topic) ?? [];
     const { toleratedFlaws } = known;
     return withBatchings({ ...agreeOnIds(known, other, reference), toleratedFlaws }, other, reference);
   });
-  return withOrderOf(reference, { ...reference, outputs });
-}
-
-/** Forgets the orders that runs since `earlier` have excused, because other batches may have caused them. */
-export function withOrderOf<T extends Expecting>(earlier: Expecting, reference: T): T {
-  const outputs = reference.outputs.map((expected) => {
-    const { isOrdered, otherRuns } = earlier.outputs.find(({ topic }) => topic === expected.topic)!;
-    return { ...expected, isOrdered, otherRuns };
-  });
   return { ...reference, outputs };
 }
 
+/** It excuses no order, because an order that changes with the batches is a bug that the `rebatch` fault must find. */
 function agreeOnIds(known: ExpectedOutput, other: readonly Item[], { traits }: Context): ExpectedOutput {
-  return agree(known, other, traits, excuseGeneratedFields, () => undefined);
+  const { isOrdered, otherRuns } = known;
+  return { ...agree(known, other, traits, excuseGeneratedFields, () => undefined), isOrdered, otherRuns };
 }
 
 function withBatchings(expected: ExpectedOutput, other: readonly Item[], { waves }: Context): ExpectedOutput {
-  const { missing, unexpected, duplicates } = compareWithBatches(expected, other);
+  const { missing, unexpected, duplicates } = compare(expected, other).regrouped;
   const nameOf = (item: Item): string => outputNameOf(item, [expected]);
 
   // An item that is missing without any other in its place is a loss, unless it stood for a batch.

@@ -18,7 +18,7 @@ import type { Trait } from '../run/history.ts';
 import type { Expectation } from '../run/run.ts';
 import { RESET_ADVICE } from './advice.ts';
 import { agree, agreeWithout, attribute } from './agreement.ts';
-import { agreeAcrossBatches, withOrderOf } from './batches.ts';
+import { agreeAcrossBatches } from './batches.ts';
 import { profileCalls } from './calls.ts';
 import type { DependencyProfile, Profile } from './profile.ts';
 import { type Sample, takeSample } from './sample.ts';
@@ -44,7 +44,6 @@ const HABITS: readonly Trait[] = [
   'state-store',
   'transactions',
   'librdkafka-transactions',
-  'plain-commits',
   'long-retries',
 ];
 
@@ -132,13 +131,13 @@ export async function establishReference(setup: Setup): Promise<Reference> {
   checkStateChanges(agreed, second);
   const established = { ...reference, outputs: agreed };
   // Without other batches to compare, each run would wait for the items of the reference.
-  return isBatched ? withOrderOf(established, await confirmReference(setup, established)) : established;
+  return isBatched ? confirmReference(setup, established) : established;
 }
 
 /**
  * Runs without faults again, and ignores the IDs and timestamps that differ. A date may have agreed so far by chance.
- * There is one run for each other delivery, which also reveals output that depends on the batches, or on how partitions
- * interleave.
+ * There is one run for each other delivery, which also reveals output that depends on the batches, and the values that
+ * rows have between the usual waves.
  */
 export async function confirmReference(setup: Setup, reference: Reference): Promise<Reference> {
   const { sample, waves, traits, isPaced, profile } = reference;
@@ -156,7 +155,10 @@ export async function confirmReference(setup: Setup, reference: Reference): Prom
 
   for (const delivery of profile.deliveries.keys()) {
     const other = await takeSample(setup, { ...sampling, waves: delivered(waves, delivery) });
-    outputs = outputs.map((each) => agreeAcrossBatches(each, other.outputs.get(each.topic) ?? [], reference));
+    outputs = outputs.map((each) => ({
+      ...agreeAcrossBatches(each, other.outputs.get(each.topic) ?? [], reference),
+      interim: isRow(each) ? [...each.interim, ...other.snapshots.flatMap((all) => all.get(each.topic) ?? [])] : [],
+    }));
   }
   return { ...reference, outputs };
 }

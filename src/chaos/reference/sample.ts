@@ -268,8 +268,11 @@ async function checkUserCommands(run: Run, { stateFailure }: OutputSnapshot, isR
   }
   const unused = run.network.dependencies.find(({ proxy }) => proxy.accepted === 0);
   if (unused !== undefined) {
+    const option = `--${unused.api ? 'api' : 'proxy'} ${unused.proxy.port}`;
     throw new UntestableError(
-      `nothing connected to --${unused.api ? 'api' : 'proxy'} ${unused.proxy.port}. Point the application at that port.`,
+      isRepeated
+        ? `the application used ${option} in the first run, but not in this one, so it has kept its state. ${RESET_ADVICE}`
+        : `nothing connected to ${option}. Point the application at that port.`,
     );
   }
 }

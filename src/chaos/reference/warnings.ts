@@ -63,9 +63,10 @@ async function skipsInputAsNewGroup(setup: Setup, reference: Reference): Promise
   return Run.of(setup, { ...reference, subscriptions: [] }, records, async (run) => {
     if (!(await run.warmUp())) return false;
     await run.app.kill();
+    run.history.traits.delete('skipped-input');
     await run.input.release();
     await run.restart();
     await run.timing.wait('the application to start', () => run.isReady);
-    return [...run.input.endOffsets.keys()].some((name) => (run.history.crash?.resumed.get(name) ?? 0) > 0);
+    return run.history.traits.has('skipped-input');
   });
 }

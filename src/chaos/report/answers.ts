@@ -15,7 +15,6 @@ const INTENDED: Partial<Record<Problem, { readonly condition: string; readonly a
     repeated: { condition: 'repeating this call is harmless, as for a token or a search', appliesTo: isCall },
     duplicated: { condition: "this topic's consumers tolerate duplicates" },
     'duplicate-input': { condition: 'repeating this call is harmless', appliesTo: isCall },
-    lost: { condition: 'this call is optional, as for analytics', appliesTo: isCall },
     stale: { condition: 'these calls do not overwrite each other', appliesTo: isCall },
     unexpected: { condition: 'the application is meant to write this after a fault' },
     'bad-record': { condition: 'the application is meant to write this for a bad record' },

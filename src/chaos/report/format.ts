@@ -1,11 +1,11 @@
 /** Formats the results of `samsa chaos` for a terminal, and as JUnit XML. */
 import { printable } from '../../common/platform/printable.ts';
 import { count } from '../../common/text/wording.ts';
-import { section } from '../options.ts';
+import { type ChaosFlags, section } from '../options.ts';
 import { describeItem, type Item } from '../outputs/item.ts';
 import type { Warning } from '../reference/warnings.ts';
 import type { Judgement } from '../verdict/judge.ts';
-import type { RunResult } from './result.ts';
+import { preventsPass, type RunResult } from './result.ts';
 
 const MAX_ITEMS = 5;
 const RUN_LABELS: Record<RunResult['status'], string> = {
@@ -38,14 +38,6 @@ export function remarksOn({ summary, notes }: RunResult): string {
 
 /** The details of a run that has a problem. */
 export function failureLines(run: RunResult): string[] {
-  return [...diagnosisOf(run), ...replayOf(run)];
-}
-
-function replayOf({ replay }: RunResult): string[] {
-  return section('Replay:', [replay]);
-}
-
-function diagnosisOf(run: RunResult): string[] {
   const listed = (items: readonly Item[], others: readonly Item[] = []): string[] => [
     ...items.slice(0, MAX_ITEMS).map((item) => describeItem(item, others)),
     ...(items.length > MAX_ITEMS ? [`and ${items.length - MAX_ITEMS} more`] : []),
@@ -59,18 +51,19 @@ function diagnosisOf(run: RunResult): string[] {
     ...section('Actual order:', listed(reordering?.actual ?? [])),
     ...section('The check printed:', run.checkLog),
     ...section('The application printed:', run.status === 'failed' || run.problem === 'bad-record' ? run.log : []),
-    ...section('What happened:', run.status === 'failed' ? run.timeline : []),
+    ...section('What happened:', preventsPass(run) ? run.timeline : []),
     ...section('Likely mistake:', run.likelyMistake?.split(/(?<=\.) (?=[A-Z])/) ?? []),
     ...section('To accept it:', run.advice?.split('\n').filter(Boolean) ?? []),
     ...section('Input, requests and logs:', run.logFile === null ? [] : [run.logFile]),
+    ...section('Replay:', [run.replay]),
   ];
 }
 
 /**
- * The report for a terminal, with the most important part last. It ends with the count of the runs, or after a failure
- * with the command that replays it.
+ * The report for a terminal, with the most important part last. It ends with the count of the runs, unless the details
+ * of a question or a failure follow.
  */
-export function reportLines(report: Report, emphasize: (heading: string) => string): string[] {
+export function reportLines(report: Report, flags: ChaosFlags, emphasize: (heading: string) => string): string[] {
   const { status, properties, warnings, excused, notTested, runs } = report;
   const propertiesThat = (wanted: Judgement['status'], prefix = ''): string[] =>
     withStatus(properties, wanted).map(({ property, summary }) => `${prefix}${property} (${summary})`);
@@ -79,12 +72,10 @@ export function reportLines(report: Report, emphasize: (heading: string) => stri
     ...withStatus(warnings, wanted).flatMap(({ text, problem, advice }) => [`${text} [${problem}]`, `  ${advice}`]),
   ];
 
-  const failures = withStatus(runs, 'failed');
-  const lastFailure = failures.at(-1);
   const detailsOf = (run: RunResult): string[] => [
     '',
     emphasize(`${run.status === 'warning' ? 'Warning: ' : ''}${run.summary} (${run.description})`),
-    ...(run === lastFailure ? diagnosisOf(run) : failureLines(run)),
+    ...failureLines(run),
   ];
 
   return [
@@ -92,15 +83,14 @@ export function reportLines(report: Report, emphasize: (heading: string) => stri
     ...section('Excused or ignored:', excused),
     ...section('Not tested:', [...propertiesThat('not-tested', 'whether '), ...notTested]),
     ...section('Accepted:', problemsThat('accepted')),
-    ...[...largestOfEachProblem(withStatus(runs, 'warning')), ...withStatus(runs, 'undecided')].flatMap(detailsOf),
+    ...largestOfEachProblem(withStatus(runs, 'warning')).flatMap(detailsOf),
     ...section('Undecided:', propertiesThat('undecided', 'whether ')),
     ...section('Warnings:', problemsThat('warning')),
-    ...failures.flatMap(detailsOf),
     ...section('Failed:', problemsThat('failed')),
     '',
-    ...(status === 'passed' ? stricterOptions(report) : []),
+    ...(status === 'passed' ? stricterOptions(report, flags) : []),
     ...(status === 'passed' || status === 'failed' ? [emphasize(tally(report))] : []),
-    ...(lastFailure === undefined ? [] : replayOf(lastFailure)),
+    ...[...withStatus(runs, 'undecided'), ...withStatus(runs, 'failed')].flatMap(detailsOf),
   ];
 }
 
@@ -112,10 +102,10 @@ function largestOfEachProblem(runs: readonly RunResult[]): RunResult[] {
   return Array.from(byProblem.values(), (alike) => alike.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]!);
 }
 
-function stricterOptions({ properties, warnings }: Report): string[] {
+function stricterOptions({ properties, warnings }: Report, { exactlyOnce }: ChaosFlags): string[] {
   const hasDuplicates = properties.some(({ problem }) => problem === 'duplicated' || problem === 'repeated');
   return [
-    ...(hasDuplicates ? ['If duplicates are a bug, add --exactly-once.'] : []),
+    ...(hasDuplicates && !exactlyOnce ? ['If duplicates are a bug, add --exactly-once.'] : []),
     ...(countOf([...properties, ...warnings], 'warning') > 0 ? ['To fail on warnings, add --strict.'] : []),
   ];
 }

@@ -7,13 +7,14 @@ import { shellLine } from '../processes/process-tree.ts';
 import type { Suspects } from '../reference/control.ts';
 import { seconds } from '../run/timing.ts';
 import type { Outcome } from '../trial.ts';
-import { causeOf, crashesOnRedelivery, suspectsOf } from '../verdict/cause.ts';
+import { causeOf } from '../verdict/cause.ts';
 import type { OutputDiff } from '../verdict/classification.ts';
 import { diffOutputs } from '../verdict/diff-outputs.ts';
 import type { Evidence } from '../verdict/evidence.ts';
 import { type Judgement, judge } from '../verdict/judge.ts';
 import { pendingIn } from '../verdict/pending.ts';
 import { withoutAccepted, withRejected } from '../verdict/policy.ts';
+import { crashesOnRedelivery } from '../verdict/signs.ts';
 import { adviceOn, formatQuestions } from './answers.ts';
 import { excerptOf } from './timeline.ts';
 
@@ -43,7 +44,7 @@ export interface RunResult extends Difference {
   /** What the user must decide, with the lines to add. */
   readonly question: string | null;
   readonly notes: readonly string[];
-  /** The requests around the fault. The actions of `samsa chaos` start with `--`. Empty without a problem. */
+  /** The requests around the fault. The actions of `samsa chaos` start with `--`. Empty without a problem or a question. */
   readonly timeline: readonly string[];
   readonly log: readonly string[];
   readonly checkLog: readonly string[];
@@ -80,7 +81,7 @@ export function resultOf(
     evidence?.isCheckPassed === undefined &&
     diffs.some(({ uncertain }) => uncertain.length > 0) &&
     diffs.every(({ uncertain, expected }) => uncertain.length === expected.items.length);
-  const waited = seconds(outcome.waitedMs);
+  const timeout = seconds(outcome.timeoutMs);
   let status: RunResult['status'] = 'passed';
   if (failures.length > 0) status = 'failed';
   else if (questions.length > 0) status = 'undecided';
@@ -89,7 +90,7 @@ export function resultOf(
   const summaries = [...failures, ...warnings, ...withStatus('accepted')].map((each) =>
     each.status === 'accepted' && each.problem === problem ? `${each.summary} (accepted)` : each.summary,
   );
-  const caveat = evidence && failures.length > 0 ? timeoutCaveat(problem, diffs, evidence, flags, waited) : '';
+  const caveat = evidence && failures.length > 0 ? timeoutCaveat(problem, diffs, evidence, flags, timeout) : '';
   return {
     fault: trial.id,
     description: trial.description,
@@ -97,7 +98,7 @@ export function resultOf(
     problem,
     summary:
       status === 'undecided'
-        ? `${open[0]!.summary}${evidence?.mayStillSend ? ` within ${waited}` : ''}`
+        ? `${open[0]!.summary}${evidence?.mayStillSend ? ` within ${timeout}` : ''}`
         : [...new Set(summaries)].join(', '),
     properties: hasOnlyTotals ? properties.filter((each) => each.status !== 'held') : properties,
     missing,
@@ -115,11 +116,11 @@ export function resultOf(
       ...(hasOnlyTotals ? [ONLY_TOTALS] : []),
       ...(deadLettered.length > 0 ? [`${countItems(deadLettered)} dead-lettered`] : []),
     ],
-    timeline: problem && evidence ? excerptOf(outcome.timeline, suspectsOf(diffs, evidence)) : [],
+    timeline: evidence && (problem || questions.length > 0) ? excerptOf(diffs, evidence) : [],
     log: problem === null ? [] : outcome.log,
     checkLog,
     advice: worst === undefined ? null : adviceOn(worst, diffs, flags),
-    likelyMistake: problem && evidence ? causeOf(problem, diffs, evidence) + caveat : null,
+    likelyMistake: problem && evidence ? causeOf(problem, diffs, evidence, flags) + caveat : null,
   };
 }
 
@@ -129,15 +130,15 @@ function timeoutCaveat(
   diffs: OutputDiff[],
   evidence: Evidence,
   flags: ChaosFlags,
-  waited: string,
+  timeout: string,
 ): string {
   if (problem === 'stuck') {
     return crashesOnRedelivery(evidence)
       ? ''
-      : ' If the application needs more time to recover by itself, raise --timeout.';
+      : ` If the application needs more than ${timeout} to recover by itself, raise --timeout.`;
   }
   const mayBeLate = CORRECTABLE.includes(problem) && pendingIn(diffs, evidence, flags)?.due === 'late';
-  return mayBeLate ? ` If a job or a retry corrects this after more than ${waited} of silence, raise --timeout.` : '';
+  return mayBeLate ? ` If a job or a retry corrects this after more than ${timeout} of silence, raise --timeout.` : '';
 }
 
 /** The outputs that keep a run from passing. A control must show that the fault has caused their differences. */

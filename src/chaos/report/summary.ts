@@ -152,14 +152,17 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
       step === 'commit' && count < waves.filter(({ records, requests }) => records.length + requests.length > 0).length,
   );
 
-  const alike = outputs.find((each) => each.items.length > 1 && new Set(each.items.map(identifier(each))).size === 1);
-  const updated = outputs.find(({ isTable, superseded }) => isTable || superseded.length > 0);
+  const failures = runs.filter(({ status }) => status === 'failed');
+  const failedOutputs = new Set(failures.flatMap(({ missing }) => missing.map(({ topic }) => topic)));
+  const intact = outputs.filter(({ topic }) => !failedOutputs.has(topic));
+  const updated = intact.find(({ isTable, superseded }) => isTable || superseded.length > 0);
+  const alike = intact.find((each) => each.items.length > 1 && new Set(each.items.map(identifier(each))).size === 1);
   const [before = [], during = [], after = []] = waves.map(({ records }) =>
     records.flatMap(({ key }) => key?.base64 ?? []),
   );
   const isOverwritten = [before, during].some((keys) => keys.length > 0 && keys.every((key) => after.includes(key)));
   const recordCount = waves.flatMap(({ records }) => records).length;
-  const opaque = outputs
+  const opaque = intact
     .flatMap(({ batchings }) => batchings)
     .filter((each) => each.contents.length + each.totals.length === 0);
   const longerOutageMinutes = Math.max(6, Math.ceil((2 * outageMs) / 60_000));
@@ -198,6 +201,7 @@ export function gapsOf({ flags, outageMs }: Setup, reference: Reference, runs: r
     runs.some(({ status, notes }) => status !== 'failed' && notes.includes(STILL_WAITING)) &&
       `a longer outage of a dependency (${STILL_WAITING}; try --outage ${longerOutageMinutes}m)`,
     tested.has('broker-down') &&
+      !failures.map(faultName).includes('broker-down') &&
       traits.has('long-retries') &&
       outageMs <= LONGEST_RETRY_MS &&
       `a broker outage of more than ${roughly(outageMs, 'ms')} (its client retries for minutes; try --outage 6m)`,

@@ -39,8 +39,6 @@ export type Trait =
   | 'transactions'
   /** It sends offsets to a transaction with librdkafka, or with a client that is built on it. */
   | 'librdkafka-transactions'
-  /** It commits offsets outside any transaction. */
-  | 'plain-commits'
   /** It consumes through a share group, which acknowledges single records and has no committed offsets. */
   | 'share-group'
   /** It uses another group each time that it starts. */
@@ -49,6 +47,8 @@ export type Trait =
   | 'long-retries'
   /** It has fetched from beyond records that it never received. */
   | 'skipped-input'
+  /** An instance has fetched records that an earlier one had received. */
+  | 'redelivery'
   /** It has looked up the end of a partition, as a consumer does that starts at the latest offset. */
   | 'lists-latest'
   /** It has aborted a transaction. */
@@ -79,15 +79,6 @@ export type Trait =
   | 'duplicate-input'
   | 'bad-record';
 
-/** How far an instance had got when it ended, by partition name. */
-export interface Crash {
-  readonly fetched: ReadonlyMap<string, number>;
-  /** The highest offset of any group. */
-  readonly committed: ReadonlyMap<string, number>;
-  /** The lowest offset that was fetched after the restart. */
-  readonly resumed: Map<string, number>;
-}
-
 export interface GroupPartition extends TopicPartition {
   readonly group: string;
 }
@@ -95,6 +86,8 @@ export interface GroupPartition extends TopicPartition {
 /** A line of the timeline: a request, or something that `samsa chaos` did. */
 export interface Entry {
   readonly text: string;
+  /** Replaces an abridged `text` in the log file. */
+  readonly wholeText?: string | undefined;
   readonly isAction: boolean;
   readonly hasFailed?: boolean;
   /** Set for a Kafka request. */
@@ -153,8 +146,6 @@ export class History {
   activity = 0;
   /** The number of requests that made progress. Failed requests, rejoins and repeated fetches do not count. */
   progress = 0;
-  /** Set when the application is first restarted. */
-  crash: Crash | undefined;
   /** The number of commit requests, including those that changed nothing. */
   commits = 0;
   /** Whether the latest instance has fetched or produced. */
@@ -170,7 +161,7 @@ export class History {
   readonly #connections = new Set<string>();
   #earlierConnections: ReadonlySet<string> = new Set();
   readonly #fetched = new Map<string, number>();
-  readonly #committed = new Map<string, number>();
+  #fetchedByEarlierInstances: ReadonlyMap<string, number> = new Map();
   readonly #fetchOffsets = new Map<string, number | null>();
   /** The transactional IDs that have ended a transaction since the last activity of another kind. */
   readonly #idleProducers = new Set<string | null>();
@@ -201,6 +192,7 @@ export class History {
     this.hasStarted = false;
     this.positions.clear();
     this.#earlierConnections = new Set(this.#connections);
+    this.#fetchedByEarlierInstances = new Map(this.#fetched);
   }
 
   /** Call this when an earlier instance takes over again. */
@@ -208,12 +200,8 @@ export class History {
     this.#earlierConnections = new Set();
   }
 
-  recordCrash(): void {
-    this.crash ??= { fetched: new Map(this.#fetched), committed: new Map(this.#committed), resumed: new Map() };
-  }
-
   record(entry: Entry, source: string, timeMs = this.#clock.now()): void {
-    this.#journal.add(source, entry.text, timeMs);
+    this.#journal.add(source, entry.wholeText ?? entry.text, timeMs);
     if (this.timeline.length >= MAX_ENTRIES) {
       const omitted = this.timeline.findLastIndex(({ isAction }, at) => !isAction && at < MAX_ENTRIES - LATEST_ENTRIES);
       this.timeline.splice(omitted, 1);
@@ -284,9 +272,8 @@ export class History {
     if (JOINS.includes(api)) this.joinedGroups.add(group);
     if (isApplied && [...COMMITS, 'ShareFetch'].includes(api)) this.committingGroups.add(group);
     for (const each of partitions) {
-      const { topic, partition, offset } = each;
+      const { topic, partition } = each;
       if (api === 'OffsetFetch') this.subscriptions.set(offsetKey(group, each), { group, topic, partition });
-      if (api === 'OffsetCommit' && isApplied) raise(this.#committed, partitionName(each), offset ?? 0);
     }
   }
 
@@ -296,8 +283,8 @@ export class History {
       const start = each.offset ?? 0;
       if (start > (this.#fetched.get(name) ?? 0)) this.traits.add('skipped-input');
       this.readTopics.add(each.topic);
-      const resumed = isLatest && each.offset !== null ? this.crash?.resumed : undefined;
-      resumed?.set(name, Math.min(start, resumed.get(name) ?? start));
+      const isRepeated = each.offset !== null && start < (this.#fetchedByEarlierInstances.get(name) ?? 0);
+      if (isLatest && isRepeated) this.traits.add('redelivery');
       raise(this.#fetched, name, each.endOffset ?? start);
       if (isLatest && raise(this.positions, name, each.endOffset ?? start)) this.progress++;
     }
@@ -363,7 +350,6 @@ function* traitsOf({ api, client, request, memberId, committed, error, outcome }
   if (api === 'ListOffsets' && /"timestamp":"?-1\b/.test(JSON.stringify(request))) yield 'lists-latest';
   if (api === 'EndTxn') yield 'transactions';
   if (api === 'ShareFetch') yield 'share-group';
-  if (api === 'OffsetCommit') yield 'plain-commits';
   if (api !== 'Produce') return;
   if (['java', 'librdkafka'].includes(familyOf(client))) yield 'long-retries';
   if (request !== null && Reflect.get(request, 'acks') === 0) yield 'no-acks';

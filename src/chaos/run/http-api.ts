@@ -4,13 +4,14 @@ import { createServer, type IncomingMessage, type OutgoingHttpHeaders, request, 
 import { parse } from 'node:querystring';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
+import { abridged } from '../../common/text/wording.ts';
 import type { ChaosFlags } from '../options.ts';
 import { callsOf, type Item, isPutOrDelete, keyOf } from '../outputs/item.ts';
 import { isInOutput } from '../outputs/scope.ts';
 
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 const UPGRADE_HEADERS = ['connection', 'upgrade', 'http2-settings'];
-const SHOWN_BYTES = 80;
+const SHOWN_CHARACTERS = 200;
 const JSON_TYPE = { 'content-type': 'application/json' };
 
 export interface Call {
@@ -28,8 +29,11 @@ export type ResponseFault = 'response lost' | 'response withheld';
 export interface CallEvent {
   /** Empty if its content is unknown, as for a database. */
   readonly items: readonly Item[];
-  /** A number is the API's own status. `abandoned`: the application has closed the connection of a call that hung. */
-  readonly outcome: number | RequestFault | ResponseFault | 'abandoned' | 'never applied';
+  /**
+   * A number is the API's own status. `abandoned`: the application has closed the connection of a call that hung.
+   * `key reused`: it has succeeded without an effect, because a call with another body had its idempotency key.
+   */
+  readonly outcome: number | RequestFault | ResponseFault | 'abandoned' | 'never applied' | 'key reused';
 }
 
 /** @param line starts with the method */
@@ -55,12 +59,14 @@ export class HttpApi {
   requestFault: ((call: Call) => RequestFault | undefined) | undefined;
   /** Chooses the fault for a call that has succeeded. It never sees one that the API has declined. */
   responseFault: ((call: Call) => ResponseFault | undefined) | undefined;
-  onCall: (text: string, call?: CallEvent) => void = () => {};
+  /** @param wholeText has the whole body and the idempotency key, for the log file */
+  onCall: (text: string, call?: CallEvent, wholeText?: string) => void = () => {};
   /** Called for each write that has reached the API, even if it counts only once in `items`. */
   onWrite: (items: readonly Item[], isApplied: boolean) => void = () => {};
   readonly #flags: ChaosFlags;
   readonly #mock: { readonly host: string; readonly port: number } | undefined;
-  readonly #applied = new Set<string>();
+  /** The body that was applied under each idempotency key, by method, URL and key. */
+  readonly #applied = new Map<string, Buffer>();
   /** The last PUT or DELETE of each path. */
   readonly #lastUpdates = new Map<string, Call>();
   // Keep idle connections open. Closing one could race with the application's next call, and cause an unplanned
@@ -90,10 +96,18 @@ export class HttpApi {
 
   async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const call = { line: `${incoming.method} ${incoming.url}`, body: await buffer(incoming) };
-    const text = `${call.line} ${call.body.toString('utf8', 0, SHOWN_BYTES).replace(/\s+/g, ' ')}`.trim();
-    const parts = callsOf(this.name, call.line, isWrite(call.line) ? textOf(call.body, incoming) : '');
-    const report = (outcome: CallEvent['outcome']): void =>
-      this.onCall(`${text} (${outcome})`, { items: parts, outcome });
+    const content = isWrite(call.line) ? textOf(call.body, incoming) : '';
+    const parts = callsOf(this.name, call.line, content);
+    const { idempotencyHeader = 'Idempotency-Key' } = this.#flags;
+    const key = String(incoming.headers[idempotencyHeader.toLowerCase()] ?? '');
+    const text = `${call.line} ${content.replace(/\s+/g, ' ')}`.trim();
+    const wholeText = key === '' ? text : `${text} with ${idempotencyHeader}: ${key}`;
+    const report = (outcome: CallEvent['outcome'], result = String(outcome)): void =>
+      this.onCall(
+        `${abridged(text, SHOWN_CHARACTERS)} (${result})`,
+        { items: parts, outcome },
+        `${wholeText} (${result})`,
+      );
     this.lines.push(call.line);
 
     if ((await this.filter?.(call)) === false) {
@@ -117,17 +131,19 @@ export class HttpApi {
 
     const [status, headers, body] = await this.#respond(incoming, call.body);
     const isApplied = status < 400;
+    const isKeyReused = isApplied && this.#applied.get(`${call.line} ${key}`)?.equals(call.body) === false;
     if (isWrite(call.line)) {
       const items = parts.filter((item) => !this.#isIgnored(item));
       if (isApplied) {
-        this.#record(call, incoming, items);
+        this.#record(call, key, items);
       }
       this.onWrite(items, isApplied);
     }
 
     const fault = isApplied ? this.responseFault?.(call) : undefined;
     this.hasInjected ||= fault !== undefined;
-    report(fault ?? status);
+    if (fault !== undefined || !isKeyReused) report(fault ?? status);
+    else report('key reused', `${status}, but not applied: another body had its ${idempotencyHeader}`);
 
     if (fault === 'response lost') {
       response.destroy();
@@ -158,14 +174,12 @@ export class HttpApi {
     return this.#flags.ignore?.some((entry) => isInOutput(item, entry)) ?? false;
   }
 
-  #record({ line, body }: Call, { headers }: IncomingMessage, items: readonly Item[]): void {
-    const { idempotencyHeader = 'Idempotency-Key' } = this.#flags;
-    const key = headers[idempotencyHeader.toLowerCase()];
+  #record({ line, body }: Call, key: string, items: readonly Item[]): void {
     if (key) {
       if (this.#applied.has(`${line} ${key}`)) {
         return;
       }
-      this.#applied.add(`${line} ${key}`);
+      this.#applied.set(`${line} ${key}`, body);
     }
 
     // A PUT or DELETE that equals the previous one of its path changes nothing.
@@ -178,7 +192,7 @@ export class HttpApi {
       this.#lastUpdates.set(keyOf(update), { line, body });
     }
 
-    const details = { ...(update && { update: this.items.length }), ...(key && { idempotencyKey: String(key) }) };
+    const details = { ...(update && { update: this.items.length }), ...(key && { idempotencyKey: key }) };
     this.items.push(...items.map((item) => ({ ...item, ...details })));
   }
 }

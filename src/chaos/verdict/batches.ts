@@ -1,19 +1,15 @@
 /** Only the user knows whether an output is meant to depend on the batches, as that of an uploader does. */
-import { compareWithBatches } from '../outputs/compare.ts';
 import { describeItem, type Item } from '../outputs/item.ts';
 import { isInOutput } from '../outputs/scope.ts';
 import { accepting, type OutputDiff, type Question } from './classification.ts';
 
 export function askAboutBatches(diff: OutputDiff): OutputDiff {
-  const { expected, actual } = diff;
-  if (expected.batchings.length === 0) return diff;
-
-  const difference = compareWithBatches(expected, actual);
+  const { expected, regrouped } = diff;
   const reported = new Set([...diff.missing, ...diff.unexpected]);
   const questions = expected.batchings.flatMap(({ output }): Question | [] => {
     const isOpen = (item: Item): boolean => isInOutput(item, output) && !reported.has(item);
-    const missing = difference.missing.filter(isOpen);
-    const unexpected = [...difference.unexpected, ...difference.duplicates].filter(isOpen);
+    const missing = regrouped.missing.filter(isOpen);
+    const unexpected = [...regrouped.unexpected, ...regrouped.duplicates].filter(isOpen);
     const item = missing[0] ?? unexpected[0];
     if (item === undefined) return [];
 

@@ -59,6 +59,7 @@ export function* withdrawLettersOfChangedItems(diff: OutputDiff, evidence: Evide
 export function* pairChangedItems(diff: OutputDiff, evidence: Evidence, hasDeadLetters: boolean): Steps<OutputDiff> {
   const { expected } = diff;
   const isMutable = expected.isTable || isRow(expected);
+  const identify = identifier(expected);
   const hasSkippedInput = hasDeadLetters || evidence.traits.has('bad-record');
 
   const changes = new Map<Item, Item>();
@@ -76,8 +77,8 @@ export function* pairChangedItems(diff: OutputDiff, evidence: Evidence, hasDeadL
 
     if (hasSkippedInput && differOnlyInNumbers(item, found, expected)) {
       ask('shifted-total', 'Is that a total or an offset, which a bad or dead-lettered record may affect?');
-    } else if (isMutable && !isOutdated && mayBeOverwritten(expected, evidence)) {
-      ask('overwritten', 'Is that an old value, which the paused instance may write?');
+    } else if (!isOutdated && mayBeOverwritten(expected, evidence) && interimIn(expected).has(identify(found))) {
+      ask('overwritten', 'A run without faults has had that value on the way. May a paused instance write it late?');
     } else {
       changes.set(item, found);
       if (isOutdated) {
@@ -157,6 +158,7 @@ function isEarlierVersion(found: Item, item: Item, expected: ExpectedOutput, evi
 
 const identitiesIn = memoize((expected: ExpectedOutput) => new Set(expected.items.map(identifier(expected))));
 const supersededIn = memoize((expected: ExpectedOutput) => new Set(expected.superseded.map(identifier(expected))));
+const interimIn = memoize((expected: ExpectedOutput) => new Set(expected.interim.map(identifier(expected))));
 
 /** Null unless all records are in one partition. */
 const offsetRangeOf = memoize(({ records }: Origins) => {

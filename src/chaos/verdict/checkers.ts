@@ -74,11 +74,11 @@ function asked(problem: Problem, diffs: readonly OutputDiff[], summary = `output
  * changed row counts, because no update can have been applied twice.
  */
 function lostUpdates({ expected, changes, outdated }: OutputDiff, evidence: Evidence): readonly Item[] {
-  const { traits, crash } = evidence;
+  const { traits } = evidence;
   if (mayBeOverwritten(expected, evidence)) {
     return [];
   }
-  return isRow(expected) && traits.has('dependency-down') && crash === undefined ? [...changes.keys()] : outdated;
+  return isRow(expected) && traits.has('dependency-down') && !traits.has('restarted') ? [...changes.keys()] : outdated;
 }
 
 const nothingLost: Checker = (diffs, evidence) => {

@@ -1,6 +1,6 @@
 /** The result of classifying the differences of one output, which each step of `diff-outputs.ts` refines. */
 import type { Problem } from '../options.ts';
-import type { Difference, Reordering } from '../outputs/compare.ts';
+import type { Comparison, Reordering } from '../outputs/compare.ts';
 import type { ExpectedOutput } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 
@@ -33,7 +33,7 @@ export interface IdMismatch {
  * How one output of a run differs from the reference. The lists inherited from `Difference` hold only the differences
  * that are neither excused nor in question.
  */
-export interface OutputDiff extends Difference {
+export interface OutputDiff extends Comparison {
   readonly expected: ExpectedOutput;
   /** What the run has written to this output. */
   readonly actual: readonly Item[];

@@ -1,7 +1,7 @@
 /** What a run leaves for the checkers. It is plain data, so a verdict needs no process and no broker. */
 import type { RequestOutcome } from '../input/requests.ts';
 import type { Item, Outputs } from '../outputs/item.ts';
-import type { Crash, Entry, Trait } from '../run/history.ts';
+import type { Entry, Trait } from '../run/history.ts';
 
 export interface Evidence {
   /** Every topic that the application has read or written, and the state unless its command failed. */
@@ -28,8 +28,6 @@ export interface Evidence {
   readonly isCheckPassed: boolean | undefined;
   readonly traits: ReadonlySet<Trait>;
   readonly timeline: readonly Entry[];
-  /** The offsets when the application first had to be restarted. */
-  readonly crash: Crash | undefined;
 }
 
 /** Whether a paused instance may have written to an output after it was replaced. A transaction would have been fenced. */

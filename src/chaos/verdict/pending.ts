@@ -11,7 +11,7 @@ import { holdsRetries } from './retry-topics.ts';
 
 /** Returns undefined if more time cannot improve the result. */
 export function pendingIn(all: OutputDiff[], evidence: Evidence, flags: ChaosFlags): PendingOutput | undefined {
-  const { crash, mayStillSend, isCheckPassed, traits } = evidence;
+  const { mayStillSend, isCheckPassed, traits } = evidence;
   // The other outputs show when the work in a retry topic is done.
   const results = all.filter(({ expected }) => !holdsRetries(expected, evidence, flags));
   const diffs = results.map((diff) => withoutAccepted(diff, flags));
@@ -24,7 +24,7 @@ export function pendingIn(all: OutputDiff[], evidence: Evidence, flags: ChaosFla
 
   // Wait longer if the missing output may still be in a database, such as an outbox table, or in an instance that is
   // backing off. Silence does not show that no job will complete it, or will correct a total.
-  const due = hasDatabase(flags) || mayStillSend || crash === undefined ? 'late' : 'soon';
+  const due = hasDatabase(flags) || mayStillSend || !traits.has('restarted') ? 'late' : 'soon';
   if (missing.length > 0) {
     return { what: `${countItems(missing)} of the reference`, due };
   }

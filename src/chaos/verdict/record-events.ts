@@ -44,13 +44,18 @@ export type RecordEvent =
   | 'aborted'
   /** An offset beyond the record is committed, or the request is acknowledged. */
   | 'committed'
-  /** After that, the application makes another call, write or commit. */
-  | 'worked-on'
   | 'exited'
-  // The last event: whether the instance was replaced, or got through its input.
+  // Whether the instance was replaced, or got through its input. Only the calls for a committed input can follow.
   | 'restarted'
   | 'finished';
 
+/** Events in this order, with any others between them. A list within it stands for any one of its events. */
+export type Sequence = readonly (RecordEvent | readonly RecordEvent[])[];
+
+/** Each input costs a pass over the timeline, so this limits the items per output, and the inputs per item. */
+export const MAX_EXAMINED = 16;
+
+export const CONSUMED: readonly RecordEvent[] = ['fetched', 'redelivered'];
 /** The events after which an effect of the input has not happened, or the application cannot know that it has. */
 export const FAILURES: readonly RecordEvent[] = [
   'call-failed',
@@ -73,15 +78,28 @@ const recordsOf = memoize(({ records }: Origins) => new Set(records));
 
 /** The events of the last attempt to process an input before its commit. Empty if it was never delivered. */
 export function eventsOf(input: Input, evidence: Evidence): RecordEvent[] {
-  const tracker = new Tracker(input, evidence);
-  for (const entry of evidence.timeline) tracker.add(entry);
-  return tracker.finish();
+  return new Tracker(input, evidence).events;
+}
+
+/** The requests and calls that involve an input, in all attempts. */
+export function entriesOf(input: Input, evidence: Evidence): Entry[] {
+  return new Tracker(input, evidence).entries;
+}
+
+export function occurs(sequence: Sequence, events: readonly RecordEvent[]): boolean {
+  const steps = sequence.map((step) => [step].flat());
+  let matched = 0;
+  for (const event of events) {
+    if (steps[matched]?.includes(event)) matched++;
+  }
+  return matched === steps.length;
 }
 
 class Tracker {
+  events: RecordEvent[] = [];
+  readonly entries: Entry[] = [];
   readonly #input: Input;
   readonly #evidence: Evidence;
-  #events: RecordEvent[] = [];
   /** Whether the attempt is still in progress. */
   #isOpen = false;
   #isCommitted = false;
@@ -94,29 +112,26 @@ class Tracker {
     this.#input = input;
     this.#evidence = evidence;
     if (input.record === undefined) this.#begin(input.request === undefined ? 'started' : 'requested');
-  }
 
-  add({ trait, request, hasFailed = false, call, driven }: Entry): void {
-    if (trait !== undefined) this.#addAction(trait);
-    if (request !== undefined) this.#addRequest(request, hasFailed);
-    if (call !== undefined) this.#addCall(call);
-    if (driven !== undefined) this.#addDriven(driven);
-  }
-
-  finish(): RecordEvent[] {
+    for (const entry of evidence.timeline) {
+      const { trait, request, hasFailed = false, call, driven } = entry;
+      if (trait !== undefined) this.#addAction(trait);
+      if (driven !== undefined) this.#addDriven(driven);
+      const isInvolved = (request && this.#addRequest(request, hasFailed)) || (call && this.#addCall(call));
+      if (isInvolved) this.entries.push(entry);
+    }
     this.#end('finished');
-    return this.#events;
   }
 
   #begin(delivery: Delivery): void {
     if (this.#isCommitted) return;
-    this.#events = [delivery, ...this.#conditions];
+    this.events = [delivery, ...this.#conditions];
     this.#isOpen = true;
     this.#failedCalls.clear();
   }
 
   #push(event: RecordEvent): void {
-    if (this.#isOpen) this.#events.push(event);
+    if (this.#isOpen) this.events.push(event);
   }
 
   #end(event: 'restarted' | 'finished'): void {
@@ -125,7 +140,7 @@ class Tracker {
   }
 
   #commit(): void {
-    this.#push(this.#isCommitted ? 'worked-on' : 'committed');
+    if (!this.#isCommitted) this.#push('committed');
     this.#isCommitted = true;
   }
 
@@ -162,65 +177,77 @@ class Tracker {
     else this.#commit();
   }
 
-  #addRequest({ api, partitions, outcome, committed }: NonNullable<Entry['request']>, hasFailed: boolean): void {
+  /** Returns whether the request involves the input. */
+  #addRequest({ api, partitions, outcome, committed }: NonNullable<Entry['request']>, hasFailed: boolean): boolean {
+    const isPending = this.#isOpen && !this.#isCommitted;
     if (api === 'Produce') {
       if (hasFailed) this.#push(outcome === 'closed' ? 'write-dropped' : 'write-refused');
-      if (this.#isCommitted && outcome !== 'closed') this.#push('worked-on');
-      return;
+      return hasFailed && isPending;
     }
     if (api === 'EndTxn' && !hasFailed) {
       if (committed === false) this.#push('aborted');
       else if (this.#isInTransaction) this.#commit();
+      const wasInTransaction = this.#isInTransaction;
       this.#isInTransaction = false;
-      return;
+      return wasInTransaction || (committed === false && isPending);
     }
 
     const { topic, partition = 0, offset = 0 } = this.#input.record ?? {};
     const own = partitions.find((each) => each.topic === topic && each.partition === partition);
-    if (own === undefined || own.error !== null || outcome === 'closed') return;
+    if (own === undefined) return false;
 
+    const isApplied = own.error === null && outcome !== 'closed';
     const isPast = (own.offset ?? 0) > offset;
-    if (COMMITS.includes(api)) {
-      if (!isPast || hasFailed) return;
-      if (api === 'OffsetCommit') this.#commit();
-      else this.#isInTransaction = true;
-    } else if (!isPast && offset < (own.endOffset ?? 0)) {
-      this.#addDelivery(api);
+    if (!COMMITS.includes(api)) {
+      const isDelivery = isApplied && !isPast && offset < (own.endOffset ?? 0);
+      if (isDelivery) this.#addDelivery(api);
+      return isDelivery;
     }
+
+    if (!isPast || this.#isCommitted) return false;
+    if (!isApplied || hasFailed) return true;
+    if (api === 'OffsetCommit') this.#commit();
+    else this.#isInTransaction = true;
+    return true;
   }
 
   #addDelivery(api: string): void {
     // A client also fetches a record again that it has only prefetched, as after a rebalance.
-    const isRetry = this.#events.some((each) => ['restarted', 'redelivered', ...FAILURES].includes(each));
+    const isRetry = this.events.some((each) => ['restarted', 'redelivered', ...FAILURES].includes(each));
     if (api === 'Fetch') this.#begin(isRetry ? 'redelivered' : 'fetched');
     // A ShareFetch returns whole batches, so it does not show that one of their records is delivered again.
     else if (!isRetry) this.#begin('acquired');
-    else this.#events = [];
+    else this.events = [];
   }
 
-  #addCall({ items, outcome }: CallEvent): void {
-    if (!this.#isOpen) return;
-    if (this.#isCommitted && outcome !== 'abandoned' && outcome !== 'never applied') this.#push('worked-on');
-
+  /** Returns whether the call involves the input. */
+  #addCall({ items, outcome }: CallEvent): boolean {
     const { isOwn, isCertain, name } = this.#attribute(items);
-    if (!isOwn) return;
+    if (!isOwn || !(this.#isOpen || this.#isCommitted)) return false;
+
+    // An application that has stored a committed input can make its call after a restart.
+    if (!this.#isOpen) {
+      if (typeof outcome === 'number' && isCertain) this.events.push('call-succeeded');
+      return isCertain;
+    }
 
     const failure = outcome === 'abandoned' ? undefined : this.#failedCalls.get(name);
     if (failure !== undefined) {
       this.#failedCalls.delete(name);
       if (this.#isCommitted) this.#push('late-retry');
       // The API has applied an unconfirmed call, so its retry may get another response than the application expects.
-      else if (this.#events[failure] !== 'call-unconfirmed') this.#events[failure] = 'call-repeated';
+      else if (this.events[failure] !== 'call-unconfirmed') this.events[failure] = 'call-repeated';
     }
 
     // A status from 400 to 499 is the API's decision about the input, which the reference has too.
     const event = typeof outcome === 'number' && outcome >= 500 ? 'call-failed' : CALL_EVENTS[outcome];
     if (event !== undefined) {
-      if (items.length > 0) this.#failedCalls.set(name, this.#events.length);
+      if (items.length > 0) this.#failedCalls.set(name, this.events.length);
       this.#push(event);
     } else if (typeof outcome === 'number' && isCertain) {
       this.#push('call-succeeded');
     }
+    return isCertain || event !== undefined || failure !== undefined;
   }
 
   /** Tells whether a call may stem from the input, and whether it fits no other. A retry has the same `name`. */

@@ -20,7 +20,7 @@ export function compareAcknowledged(reference: ExpectedOutput, evidence: Evidenc
   const shiftedFields = hasFailedRequest(evidence) ? reference.dependent : [];
   const expected = ignoring(reference, shiftedFields);
   const actual = evidence.outputs.get(expected.topic) ?? [];
-  const { missing, unexpected, duplicates } = compare(expected, actual, isOptional);
+  const { missing, unexpected, duplicates, regrouped } = compare(expected, actual, isOptional);
 
   // A total may have any value once a request that contributes to it has failed.
   const uncertain = expected.items.filter(({ contributors }) =>
@@ -50,6 +50,7 @@ export function compareAcknowledged(reference: ExpectedOutput, evidence: Evidenc
     missing: absent.filter((item) => !isOptional(item)),
     unexpected: unexpected.filter((item) => !actualTotals.has(item)),
     duplicates: duplicates.filter((item) => !isRepeatable(item)),
+    regrouped,
     changes: new Map(),
     extra: [],
     outdated: [],

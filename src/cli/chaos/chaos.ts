@@ -89,7 +89,7 @@ export async function chaos(command: readonly string[], given: ChaosFlags, host:
   if (aborted) error = { message: 'interrupted, so the report is incomplete', log: [] };
   const report: Report = { status: aborted ? 'incomplete' : status, error, ...results };
 
-  print(report, new Output(host.stdout, flags.json === true), progress);
+  print(report, flags, new Output(host.stdout, flags.json === true), progress);
   const isWritten =
     flags.junit === undefined || (await write(flags.junit, junitXml(report, commands.flat().join(' ')), 'w', progress));
 
@@ -145,13 +145,13 @@ function errorOf(failure: unknown): Report['error'] {
   return { message: isOurBug && failure instanceof Error ? (failure.stack ?? text) : text, log: [] };
 }
 
-function print(report: Report, output: Output, errors: Output): void {
+function print(report: Report, flags: ChaosFlags, output: Output, errors: Output): void {
   output.json(report);
 
   // The screen ends with whatever decides the exit code.
   if (report.status === 'failed') printError(report, errors);
   if (report.runs.length > 0) {
-    for (const line of reportLines(report, (heading) => output.style('bold', heading))) output.line(line);
+    for (const line of reportLines(report, flags, (heading) => output.style('bold', heading))) output.line(line);
   }
   if (report.status !== 'failed') printError(report, errors);
 }

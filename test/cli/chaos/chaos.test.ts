@@ -54,7 +54,7 @@ test('a lost record fails with its cause and a replay command, as text and as JU
   expect(stdout).toContain('commits before processing');
   expect(stdout).toContain(`npx samsa-kafka chaos --init ${shellLine([init])} `);
   expect(stdout).toContain(` --replay kill:after-commit:1 -- ${shellLine(application('commits-first'))}\n`);
-  expect(stdout).toMatch(/\n1 run: 1 failed\.\n\nReplay:\n.*\n$/);
+  expect(stdout).toMatch(/\n1 run: 1 failed\.\n\n1 record lost .*\nReplay:\n[^\n]*\n$/s);
   const xml = readFileSync(junit, 'utf8');
   expect(xml).toContain('tests="1" failures="1" errors="0"');
   expect(xml).toContain('<failure type="lost" message="1 record lost">');
