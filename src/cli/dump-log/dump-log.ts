@@ -10,7 +10,8 @@ import { dumpFile } from './dump-file.ts';
 import { KafkaReport } from './kafka-report.ts';
 import { LineWriter } from './line-writer.ts';
 import type { DumpLogFlags } from './options.ts';
-import { type DumpOptions, dumpOptions, UsageError } from './options.ts';
+import { UsageError } from '../commands/arguments.ts';
+import { type DumpOptions, dumpOptions } from './options.ts';
 import { formatVerdict, type Verdict } from './verdict.ts';
 
 export interface DumpStreams {

@@ -1,6 +1,7 @@
 /** Validates the command line and converts it to options. */
 
 import { withoutUnit } from '../../common/config/units.ts';
+import { UsageError } from '../commands/arguments.ts';
 import {
   type BytesDecoder,
   bytesDecoders,
@@ -39,11 +40,6 @@ export interface DumpLogFlags {
 export interface DumpOptions extends LogOptions, IndexOptions {
   readonly paths: readonly string[];
   readonly withVerdict: boolean;
-}
-
-/** Thrown when the command-line arguments are invalid. The message describes the correct usage. */
-export class UsageError extends Error {
-  override readonly name = 'UsageError';
 }
 
 const MAX_INT = 2 ** 31 - 1;
