@@ -12,8 +12,8 @@ export interface BrokerReports {
   readonly limits: readonly Finding[];
   /** Findings about clock jumps, and about log truncations that may have removed acknowledged records. */
   readonly dataSafety: readonly Finding[];
-  /** A finding about corrupt segments that were recently repaired. */
-  readonly corruption: readonly Finding[];
+  /** Recent incidents: repaired segments, deleted segments, and groups that were rewound after a loss. */
+  readonly incidents: readonly Finding[];
   /** Findings about the partitions that the broker cannot serve. */
   readonly partitions: readonly Finding[];
   /** A finding for each stalled log directory. */

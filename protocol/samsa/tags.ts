@@ -41,4 +41,12 @@ export const TAGS = {
   formerReplicas: 10_000,
   // BrokerRegistrationChangeRecord
   hasDroppedFormerLogs: 10_000,
+  // PartitionRecord and ReadShareGroupState
+  lossEpoch: 10_001,
+  // PartitionChangeRecord
+  isLossless: 10_000,
+  // OffsetCommitValue, ShareSnapshotValue and ShareUpdateValue
+  seenEpoch: 10_000,
 } as const;
+
+export const FIRST_SAMSA_TAG = 10_000;

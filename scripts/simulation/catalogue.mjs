@@ -101,6 +101,11 @@ export const simulations = {
     seeds: 1000,
     short: '--seeds 20',
   },
+  positions: {
+    does: 'groups, transactions and share groups while logs lose their ends and clocks are wrong',
+    seeds: 1000,
+    short: '--seeds 30',
+  },
   topics: { does: 'topics are created while nodes crash', seeds: 1000, short: '--seeds 20' },
   producers: { does: 'idempotent producers, and partitions with one replica', seeds: 1000, short: '--seeds 20' },
   quorum: { does: 'three controllers with their own files and connections', seeds: 1000, short: '--seeds 20' },

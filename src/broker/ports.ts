@@ -15,6 +15,7 @@ import type { StatusReports } from './health/status-reports.ts';
 import type { DiskSpace } from './log/directories/disk-space.ts';
 import type { DiskStalls } from './log/directories/disk-stalls.ts';
 import type { ExpiryClock } from './log/expiry-clock.ts';
+import type { Incidents } from './log/incidents.ts';
 import type { NodeConnections } from './peers/node-connections.ts';
 
 /** The shared services that the broker's components are built from. */
@@ -30,6 +31,7 @@ export interface BrokerPorts {
   readonly diskStalls: DiskStalls;
   readonly limits: Limits;
   readonly reports: StatusReports;
+  readonly incidents: Incidents;
   readonly clock: Clock;
   /** The clock for heartbeats, elections and timeouts between nodes (see `NodeOptions`). */
   readonly livenessClock: Clock;

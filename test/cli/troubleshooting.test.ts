@@ -26,7 +26,7 @@ it('no check is green if the report of a broker fails', async () => {
   await cli(port, ['topic', 'create', 'orders']);
   expect(await cli(port, ['cluster'])).toMatchObject({ code: 0, stdout: expect.stringContaining('replicas in sync') });
 
-  broker.report('corruption', () => {
+  broker.report('incidents', () => {
     throw new Error('a bug');
   });
   for (const command of ['cluster', 'doctor']) {

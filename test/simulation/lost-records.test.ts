@@ -1,5 +1,6 @@
 /** No group skips the records that take the offsets of lost ones, and nothing is reported without a loss. */
 import { expect, it } from 'vitest';
+import { ErrorCode } from '../../protocol/errors.ts';
 import { ACCEPT_LOSS } from '../../protocol/samsa/schema/accept-loss.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
@@ -74,7 +75,33 @@ it.each([
 
   await world.produce('d', 'e', 'f', 'g');
   expect([await committed(world), await work(world)]).toEqual([0, ['d', 'e', 'f', 'g']]);
-  expect(await world.findings()).toContainEqual(expect.stringMatching(/lost at least 3 records .* group jobs had/));
+  expect(await world.findings()).toContainEqual(
+    expect.stringMatching(/group jobs was at offset 3 .* ended at offset 0/),
+  );
+});
+
+it('a consumer waits for the leader to check its position, and a tool gets the stored offset meanwhile', async () => {
+  const world = await ObservedCluster.start([2, 3], { ...SETTINGS, ...UNCLEAN });
+  const [, two, three] = world.machines;
+  for (const machine of [two!, three!]) machine.kill();
+  await world.run(SOON_MS);
+  // Only broker 1 is up, so it becomes the coordinator.
+  await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 3 }]));
+  for (const machine of [two!, three!]) world.start(machine);
+  await world.untilIsr(2);
+  if (world.registration.leader !== 2) await world.kill(3).then(() => world.start(three!));
+  await world.untilIsr(2);
+  await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 3 }]));
+  await world.electUncleanly(0);
+  await world.kill(3);
+
+  const link = await world.finish(world.client.broker(1));
+  const request = { groupId: 'billing', topics: [{ name: 'orders', partitionIndexes: [0] }] };
+  const response = await world.finish(link.send(api.offsetFetch, request, { maxVersion: 7 }));
+  expect(response.errorCode).toBe(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+  expect((await world.finish(committedOffsets(world.client, 'billing', null))).get('orders-0')?.offset).toBe(3);
+  world.start(three!);
+  expect(await committed(world)).toBe(1);
 });
 
 it('a power failure of a durable node rewinds no group', async () => {

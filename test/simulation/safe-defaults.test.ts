@@ -137,9 +137,9 @@ describe('a broker that does not flush', () => {
     await world.loseOrders(4);
     await world.write('orders', 20);
     expect(await world.offsetsOf([...ahead, 'behind'])).toEqual([4, 4, 4, 2]);
-    const reports = await world.finish(Promise.all(ids.map((id) => readReport(world.client, id, 'dataSafety'))));
+    const reports = await world.finish(Promise.all(ids.map((id) => readReport(world.client, id, 'incidents'))));
     expect(reports.flat().map((finding) => finding?.text)).toContainEqual(
-      expect.stringMatching(/lost at least 6 records of orders-0 \(offsets 4 to 9\); group a had read them/),
+      expect.stringMatching(/group a was at offset 10 of orders-0, .* the log ended at offset 4/),
     );
 
     // A later commit stays, even if its coordinator moves.

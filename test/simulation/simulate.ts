@@ -18,6 +18,7 @@ import { runCreatedTopics } from './created-topics.ts';
 import { runIdempotentProducers } from './idempotent-producers.ts';
 import { plantedMirrorBugs, runMirror } from './mirror/run-mirror.ts';
 import { catchBug, type PlantedBugs } from './planted-bug.ts';
+import { plantedPositionBugs, runPositions } from './positions.ts';
 import { runQuorum } from './quorum.ts';
 import { plantedSchedulerBugs, runScheduler } from './scheduler/run-scheduler.ts';
 import { plantedJobBugs, plantedShareBugs } from './share/planted-bugs.ts';
@@ -71,6 +72,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   mirror: runMirror,
   copies: runQueueCopies,
   groups: runConsumerGroup,
+  positions: runPositions,
   topics: runCreatedTopics,
   producers: runIdempotentProducers,
   quorum: runQuorum,
@@ -92,6 +94,7 @@ if (kind === 'planted') {
     ...plantedSchedulerBugs,
     ...plantedTierBugs,
     ...plantedGroupBugs,
+    ...plantedPositionBugs,
     ...plantedMirrorBugs,
     ...plantedCopyBugs,
     ...plantedBalancingBugs,

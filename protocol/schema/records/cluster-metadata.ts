@@ -104,6 +104,8 @@ export const partitionRecord = message({
       default: null,
       ignorable: true,
     }),
+    // Samsa's own, and only in snapshots: see `PartitionRegistration.lossEpoch`.
+    lossEpoch: int32('0+', { tagged: '0+', tag: TAGS.lossEpoch, default: -1, ignorable: true }),
   },
 });
 
@@ -155,6 +157,8 @@ export const partitionChangeRecord = message({
       entityType: 'brokerId',
     }),
     lastKnownElr: array('2+', 'int32', { nullable: '2+', tagged: '2+', tag: 7, default: null, entityType: 'brokerId' }),
+    // Samsa's own: the new leader has all committed records, although it was not eligible.
+    isLossless: bool('0+', { tagged: '0+', tag: TAGS.isLossless, default: false, ignorable: true }),
   },
 });
 

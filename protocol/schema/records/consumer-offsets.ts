@@ -1,4 +1,5 @@
 /** The keys and values of committed offsets and classic groups in __consumer_offsets. `apiKey` is the record type. */
+import { TAGS } from '../../samsa/tags.ts';
 import { array, bytes, type Fields, int32, int64, message, string, uuid } from '../table.ts';
 
 export const legacyOffsetCommitKey = message({
@@ -49,6 +50,8 @@ export const offsetCommitValue = message({
     commitTimestamp: int64('0+'),
     expireTimestamp: int64('1', { default: -1, ignorable: true }),
     topicId: uuid('4+', { tagged: '4+', tag: 0, ignorable: true }),
+    // Samsa's own: the leader epoch of the partition that this position has seen.
+    seenEpoch: int32('4+', { tagged: '4+', tag: TAGS.seenEpoch, default: -1, ignorable: true }),
   },
 });
 

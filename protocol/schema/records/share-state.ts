@@ -1,4 +1,5 @@
 /** The keys and values of __share_group_state. `apiKey` is the record type. */
+import { TAGS } from '../../samsa/tags.ts';
 import { array, type Fields, int8, int16, int32, int64, message, string, uuid } from '../table.ts';
 
 const stateBatch = {
@@ -34,6 +35,8 @@ export const shareSnapshotValue = message({
     createTimestamp: int64('0+'),
     writeTimestamp: int64('0+'),
     stateBatches: array('0+', stateBatch),
+    // Samsa's own: the leader epoch of the partition that this position has seen.
+    seenEpoch: int32('0+', { tagged: '0+', tag: TAGS.seenEpoch, default: -1, ignorable: true }),
   },
 });
 
@@ -60,5 +63,7 @@ export const shareUpdateValue = message({
     startOffset: int64('0+'),
     deliveryCompleteCount: int32('0+', { tagged: '0+', tag: 0, default: -1 }),
     stateBatches: array('0+', stateBatch),
+    // Samsa's own: the leader epoch of the partition that this position has seen.
+    seenEpoch: int32('0+', { tagged: '0+', tag: TAGS.seenEpoch, default: -1, ignorable: true }),
   },
 });

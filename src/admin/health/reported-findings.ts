@@ -11,7 +11,7 @@ const REPORTS = [
   'transactions',
   'deadLetters',
   'dataSafety',
-  'corruption',
+  'incidents',
   'certificates',
   'limits',
   'configs',

@@ -81,11 +81,7 @@ export class Coordinators {
   /** Resolves when this broker is not loading the key's partition of the topic. */
   async loaded(topic: string, key: string): Promise<void> {
     const partition = this.ofTopic(topic)?.coordinator.partitionFor(key);
-    if (partition !== undefined) await this.partitionLoaded(topic, partition);
-  }
-
-  async partitionLoaded(topic: string, partition: number): Promise<void> {
-    await this.#loads.get(partitionName({ topic, partition }));
+    if (partition !== undefined) await this.#loads.get(partitionName({ topic, partition }));
   }
 
   async allLoaded(): Promise<void> {

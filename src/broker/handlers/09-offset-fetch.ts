@@ -83,7 +83,12 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
   const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
   const mayDescribe = (topic: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic);
   if (wanted === null) {
-    const offsets = await fetchOffsets(group, null, requireStable, broker);
+    const stored = await fetchOffsets(group, null, requireStable, broker);
+    // Only tools ask for all offsets, and an operator needs them while a partition has no leader to check with.
+    const offsets = await broker.groups.checkOffsets(groupId, stored).catch((failure: unknown) => {
+      if (failure instanceof KafkaError) return stored;
+      throw failure;
+    });
     return (
       groupByTopic(offsets.map((found) => [found.topic, responseFor(found.partition, found)]))
         .map(([name, partitions]) => ({ name, topicId: topicsByName.get(name)?.id ?? ZERO_UUID, partitions }))
@@ -103,7 +108,8 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
     .flatMap(({ name: topic, topicId, partitionIndexes }) =>
       partitionIndexes.map((partition) => ({ topic, topicId, partition })),
     );
-  const offsets = (await fetchOffsets(group, partitions, requireStable, broker)).values();
+  const stored = await fetchOffsets(group, partitions, requireStable, broker);
+  const offsets = (await broker.groups.checkOffsets(groupId, stored)).values();
   // A renewal is like a commit of the same offsets, so it takes the same permissions.
   if (group.renewsOffsets && mayDoToGroup(broker, context, AclOperation.READ, groupId)) {
     const topics = [...new Set(partitions.map(({ topic }) => topic))];

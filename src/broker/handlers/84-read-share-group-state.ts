@@ -7,5 +7,5 @@ export const readShareGroupState = handler({
   api: READ_SHARE_GROUP_STATE,
   ...SHARE_STATE_API,
   handle: (request, _context, { shareStates }) =>
-    respondWithShareStates(request, (key, { leaderEpoch }) => shareStates.read(key, leaderEpoch)),
+    respondWithShareStates(request, (key, { leaderEpoch, lossEpoch }) => shareStates.read(key, leaderEpoch, lossEpoch)),
 });

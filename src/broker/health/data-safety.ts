@@ -9,6 +9,7 @@ import { count, type ShellCommand, shellCommand } from '../../common/text/wordin
 import type { LogManager, LostFile } from '../log/directories/log-manager.ts';
 import { ownerKey, type SalvageFile } from '../log/directories/salvage-files.ts';
 import { clockJumpAdvice, describeJump, type ExpiryClock } from '../log/expiry-clock.ts';
+import type { Incidents } from '../log/incidents.ts';
 import { DAMAGED_JOURNAL_FILE } from '../log/journal/format.ts';
 import type { Log } from '../log/log.ts';
 
@@ -19,7 +20,6 @@ interface DataSafetySources {
 
 /** The maximum number of partitions that a finding lists by name. */
 const MAX_NAMED = 10;
-const DELETION_REPORTED_MS = 24 * 60 * 60_000;
 
 const SALVAGE_FILE = '.log.salvage';
 
@@ -69,26 +69,23 @@ export function dataSafetyProblems(sources: DataSafetySources): string[] {
 }
 
 /** Warns of logs whose oldest segments were deleted by hand (ADR 0161). */
-export function missingHeadFindings(nodeId: number, logs: readonly Log[], nowMs: number): Finding[] {
-  const warning = (affected: readonly Log[], what: string, advice: string): Finding[] => {
-    const { names, topics } = namesOf(affected);
-    return affected.length === 0
-      ? []
-      : [{ status: 'warning', text: `broker ${nodeId} ${what}: ${names}`, advice, topics }];
-  };
-  return [
-    ...warning(
-      logs.filter(({ missingHead }) => missingHead !== undefined),
-      'lacks the oldest segments, which other replicas may still have',
-      'It copies them back once twice their size is free, all replicas are in sync, and there are more replicas than min.insync.replicas. ' +
-        'Until then, a reassignment that would remove their last copy waits. To drop the records instead, delete them.',
-    ),
-    ...warning(
-      logs.filter(({ deletedHead }) => deletedHead !== undefined && nowMs - deletedHead.sinceMs < DELETION_REPORTED_MS),
-      'found the oldest segments missing, and their records now count as deleted',
-      'If nobody deleted the files, check the disk. To free space, delete records or shorten the retention instead.',
-    ),
-  ];
+export function missingHeadFindings(nodeId: number, logs: readonly Log[]): Finding[] {
+  const affected = logs.filter(({ missingHead }) => missingHead !== undefined);
+  if (affected.length === 0) return [];
+  const { names, topics } = namesOf(affected);
+  const text = `broker ${nodeId} lacks the oldest segments, which other replicas may still have: ${names}`;
+  const advice =
+    'It copies them back once twice their size is free, all replicas are in sync, and there are more replicas than min.insync.replicas. ' +
+    'Until then, a reassignment that would remove their last copy waits. To drop the records instead, delete them.';
+  return [{ status: 'warning', text, advice, topics }];
+}
+
+export function reportDeletedHead(incidents: Incidents, nodeId: number, place: TopicPartition): void {
+  incidents.add(
+    `broker ${nodeId} found the oldest segments missing, and their records now count as deleted: ${partitionName(place)}`,
+    'If nobody deleted the files, check the disk. To free space, delete records or shorten the retention instead.',
+    place.topic,
+  );
 }
 
 function lossFindings(nodeId: number, sources: DataSafetySources): Finding[] {

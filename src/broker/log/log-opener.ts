@@ -177,6 +177,7 @@ export class LogOpener {
         await home.lowerLogStart(topicPartition, logStartOffset);
       },
       onMissingHead: () => this.#options.onMissingHead?.(topicPartition),
+      onHeadDeleted: () => this.#options.onHeadDeleted?.(topicPartition),
       missingBytesOnDisk: () => this.#options.logsIn(home).reduce((sum, log) => sum + (log.missingHead?.bytes ?? 0), 0),
       tailBudget: this.#tailBudget,
       indexCache: this.#indexCache,

@@ -81,6 +81,8 @@ export interface LogOptions {
   readonly onTruncation?: (limits: CheckpointedOffsets) => Promise<void>;
   /** Called when the oldest segments turn out to have been deleted while the log is open. */
   readonly onMissingHead?: () => void;
+  /** Called when the log start offset moves past missing segments, whose records then count as deleted. */
+  readonly onHeadDeleted?: () => void;
   /** The total size of the missing oldest segments of all logs in the log directory. */
   readonly missingBytesOnDisk?: () => number;
   /** The size from which the active segment gets a `SegmentCheckpoint`. */

@@ -232,11 +232,6 @@ export class Log {
     return this.#state.head.range;
   }
 
-  /** The missing offsets that have come to count as deleted in this process. */
-  get deletedHead(): MissingRange | undefined {
-    return this.#state.head.deleted;
-  }
-
   /**
    * Whether the disk would keep as much free space as refetching all missing segments on it takes, besides `moreBytes`.
    * Otherwise the operator has deleted them for a reason.

@@ -19,7 +19,7 @@ export interface MissingRange {
   readonly to: number;
   /** The size that the segments had. */
   readonly bytes: number;
-  /** The monotonic time at which the range was found missing, or at which the log start offset moved past it. */
+  /** The monotonic time at which the range was found missing. */
   readonly sinceMs: number;
 }
 
@@ -32,8 +32,6 @@ export class MissingHead {
   readonly #log: LogHead;
   readonly #options: LogOptions;
   #noted: Pick<MissingRange, 'bytes' | 'sinceMs'> | undefined;
-  /** The missing offsets that count as deleted, because the log start offset has moved past them since startup. */
-  deleted: MissingRange | undefined;
 
   constructor(log: LogHead, options: LogOptions) {
     this.#log = log;
@@ -64,11 +62,11 @@ export class MissingHead {
     const { range } = this;
     if (range === undefined) return;
     const { name } = this.#log;
-    const from = this.deleted?.from ?? range.from;
+    const { from } = range;
     const to = Math.min(offset, range.to);
-    this.deleted = { ...range, from, to, sinceMs: this.#options.clock.monotonic() };
     if (to === range.to) this.#noted = undefined;
     this.#options.logger.warn({ log: name }, `the missing offsets ${from} to ${to - 1} of ${name} count as deleted`);
+    this.#options.onHeadDeleted?.();
   }
 
   /** The base offset of the first segment whose file exists, if an earlier one has been deleted while the log is open. */

@@ -97,11 +97,6 @@ export class BrokerLifecycle {
     return this.#epoch;
   }
 
-  /** Whether the logs are known to have all records of the previous process. Valid after `recovered`. */
-  get hasKeptRecords(): boolean {
-    return this.#previousEpoch !== NO_BROKER_EPOCH;
-  }
-
   /** Whether the controller may have fenced this broker, and so given its partitions to other leaders. */
   get mayBeFenced(): boolean {
     return this.#options.clock.monotonic() >= this.#sessionEndMs;

@@ -27,29 +27,39 @@ export interface LogEnd {
   readonly epochs: readonly EpochEntry[];
   /** Whether records below the end offset were lost to corruption (ADR 0043). */
   readonly isDamaged: boolean;
+  /** See `Partition.isDurableUpTo`. */
+  readonly isDurable: boolean;
 }
 
 /**
  * The encoded size of a `LogEnd` without its epochs: a UUID, three int32 values, an int64, and one byte each for
- * `isDamaged` and the number of epochs.
+ * the log's condition and the number of epochs.
  */
 const ENTRY_BYTES = 38;
 /** The size of an epoch entry: an int32 and an int64. */
 const EPOCH_BYTES = 12;
 const MAX_EPOCHS = 8;
+const Condition = { UNKNOWN: 0, DAMAGED: 1, DURABLE: 2 } as const;
 
-export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<Log>): LogEnd[] {
+export function leaderlessLogEnds(
+  { topicsById }: MetadataImage,
+  logs: Iterable<Log>,
+  isDurableUpTo: (log: Log, endOffset: number) => boolean,
+): LogEnd[] {
   const ends: LogEnd[] = [];
   for (const log of logs) {
     const { topicId } = log;
     const registration = topicsById.get(topicId)?.partitions.get(log.topicPartition.partition);
-    if (registration?.leader !== NO_LEADER || registration.replicas.length === 1 || log.isOffline) continue;
+    if (registration?.leader !== NO_LEADER || log.isOffline) continue;
+    // An eligible sole replica is elected without a report.
+    if (registration.replicas.length === 1 && registration.elr.length === 1) continue;
     const { partition, leaderEpoch } = registration;
     const endOffset = log.plausibleEndOffset(leaderEpoch);
     const lastEpoch = endOffset > log.logStartOffset ? log.epochForOffset(endOffset - 1) : undefined;
     const epochs = log.leaderEpochs.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
     const isDamaged = log.damagedFrom !== undefined;
-    ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset, epochs, isDamaged });
+    const isDurable = isDurableUpTo(log, endOffset);
+    ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset, epochs, isDamaged, isDurable });
   }
   return ends;
 }
@@ -62,7 +72,8 @@ export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField[] {
     data.writeInt32BE(end.leaderEpoch, 20);
     data.writeInt32BE(end.lastEpoch, 24);
     data.writeBigInt64BE(BigInt(end.endOffset), 28);
-    data.writeUInt8(Number(end.isDamaged), 36);
+    const undamaged = end.isDurable ? Condition.DURABLE : Condition.UNKNOWN;
+    data.writeUInt8(end.isDamaged ? Condition.DAMAGED : undamaged, 36);
     let at = data.writeUInt8(end.epochs.length, 37);
     for (const { epoch, startOffset } of end.epochs) {
       at = data.writeBigInt64BE(BigInt(startOffset), data.writeInt32BE(epoch, at));
@@ -96,7 +107,8 @@ export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEn
       lastEpoch: data.readInt32BE(24),
       endOffset: Number(data.readBigInt64BE(28)),
       epochs,
-      isDamaged: data[36] === 1,
+      isDamaged: data[36] === Condition.DAMAGED,
+      isDurable: data[36] === Condition.DURABLE,
     });
     data = data.subarray(size);
   }

@@ -6,7 +6,7 @@ import { KRAFT_VERSION } from './features.ts';
 import { emptyImage, type ImageListener, type MetadataImage } from './image/image.ts';
 import { deltaBetween, ImageBuilder } from './image/image-builder.ts';
 import { decodeRecord, type MetadataRecord, UnknownRecordError } from './image/records.ts';
-import { type PastElections, type UncleanElection, UncleanElections } from './unclean-elections.ts';
+import { type UncleanElection, UncleanElections } from './unclean-elections.ts';
 
 interface Waiter {
   readonly isAwaited: (image: MetadataImage) => boolean;
@@ -84,18 +84,13 @@ export class MetadataLoader {
     return this.#uncleanElections.find(topicId, partition, brokerId);
   }
 
-  /** See `MetadataNode.pastElections`. */
-  get pastElections(): PastElections {
-    return this.#uncleanElections;
-  }
-
   /** Replays a batch without notifying the listeners. */
   replay(batch: LoggedBatch): void {
     for (const control of batch.controls) {
       if (control.type === 'kraftVersion') this.#builder.setFeature(KRAFT_VERSION, control.kraftVersion);
     }
     batch.frames.forEach((frame, i) => {
-      this.#replayRecord(frame, batch.baseOffset + i, batch.timestamp);
+      this.#replayRecord(frame, batch.baseOffset + i);
     });
     if (this.#transaction === undefined) {
       this.#offset = batch.lastOffset;
@@ -162,7 +157,7 @@ export class MetadataLoader {
     return joined;
   }
 
-  #replayRecord(frame: Buffer, offset: number, atMs: number): void {
+  #replayRecord(frame: Buffer, offset: number): void {
     let record: MetadataRecord;
     try {
       record = decodeRecord(frame);
@@ -186,16 +181,16 @@ export class MetadataLoader {
         this.#transaction = undefined;
         break;
       case 'EndTransactionRecord':
-        for (const each of this.#transaction ?? []) this.#apply(each, atMs);
+        for (const each of this.#transaction ?? []) this.#apply(each);
         this.#transaction = undefined;
         break;
       default:
-        if (this.#transaction === undefined) this.#apply(record, atMs);
+        if (this.#transaction === undefined) this.#apply(record);
         else this.#transaction.push(record);
     }
   }
 
-  #apply(record: MetadataRecord, atMs: number): void {
+  #apply(record: MetadataRecord): void {
     if (record.type !== 'PartitionChangeRecord') {
       this.#builder.replay(record);
       if (record.type === 'RemoveTopicRecord') this.#uncleanElections.forget(record.value.topicId);
@@ -204,7 +199,7 @@ export class MetadataLoader {
     const { topicId, partitionId } = record.value;
     const before = this.#builder.partition(topicId, partitionId);
     this.#builder.replay(record);
-    this.#uncleanElections.noteChange(record.value, before!, this.#builder.partition(topicId, partitionId)!, atMs);
+    this.#uncleanElections.noteChange(record.value, before!, this.#builder.partition(topicId, partitionId)!);
   }
 
   #run(): void {

@@ -29,7 +29,7 @@ import { QuorumController } from './quorum-controller.ts';
 import { QuorumListener } from './quorum-listener.ts';
 import { defaultSnapshotConfig, type SnapshotConfig, SnapshotGenerator } from './snapshot-generator.ts';
 import { TopicDeletions } from './topic-deletions.ts';
-import type { PastElections, UncleanElection } from './unclean-elections.ts';
+import type { UncleanElection } from './unclean-elections.ts';
 
 export interface MetadataNodeOptions {
   readonly nodeId: number;
@@ -267,11 +267,6 @@ export class MetadataNode {
    */
   uncleanElection(topicId: string, partition: number): UncleanElection | undefined {
     return this.#loader.uncleanElection(topicId, partition, this.nodeId);
-  }
-
-  /** The unclean elections in the records that this process has replayed, including those that no listener has seen. */
-  get pastElections(): PastElections {
-    return this.#loader.pastElections;
   }
 
   /** Whether the metadata log still shows that a topic was deleted. The first call reads the whole log. */

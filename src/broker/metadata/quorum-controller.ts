@@ -328,7 +328,8 @@ export class QuorumController implements Controller {
       }
       // Append the heartbeat's records first. They may unfence the broker, which unclean recovery can then elect as a
       // leader.
-      this.#append(records, NON_ATOMIC);
+      this.#recovery.note(request);
+      this.#append(this.#recovery.markLossless(state, records), NON_ATOMIC);
       this.#append(this.#lastCopies.heartbeat(this.#state, this.#options.config, request), NON_ATOMIC);
       return { ...decision, records: this.#recovery.heartbeat(this.#state, this.#options.config, request) };
     });

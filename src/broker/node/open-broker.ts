@@ -26,13 +26,13 @@ import { connectionLimits } from '../effective-config/component-options.ts';
 import { idempotencyKeysTopic, remoteMetadataTopic } from '../effective-config/coordinator-topics.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import { unusableConfigFindings } from '../health/unusable-configs.ts';
+import type { Log } from '../log/log.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { ClientMetrics } from '../metrics/client-metrics.ts';
 import { MirrorWatch } from '../mirroring/watch.ts';
 import { openOwnClient } from '../peers/admin-client.ts';
 import { BrokerClient } from '../peers/broker-client.ts';
 import { InternalPartition, type InternalPartitionPorts } from '../peers/internal-partition.ts';
-import { LostOffsets } from '../peers/lost-offsets.ts';
 import { ProducerIds } from '../peers/producer-ids.ts';
 import { QueueRetention } from '../peers/queues/queue-retention.ts';
 import { TopicCreation } from '../peers/topic-creation.ts';
@@ -161,25 +161,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   ports.reports.provide('transactions', () => transactionWatch.findings());
   running.add('transaction checks', () => transactionWatch.stop());
 
-  const logConfig = (topic: string) => view.logConfig(topic);
-  const hasKeptRecords = (brokerId: number) => brokerId === config.nodeId && member.life.hasKeptRecords;
-  const lostOffsets = new LostOffsets({
-    ...peers,
-    ...coordinating,
-    image,
-    clock,
-    logger,
-    logConfig,
-    hasKeptRecords,
-    nodeId: config.nodeId,
-    pastElections: metadata.pastElections,
-  });
-  ports.reports.provide('dataSafety', () => [
-    ...storage.logFindings(),
-    ...lostOffsets.findings(),
-    ...queueRetention.findings(),
-  ]);
-  running.add('checks of committed offsets', () => lostOffsets.stop());
+  ports.reports.provide('dataSafety', () => [...storage.logFindings(), ...queueRetention.findings()]);
 
   return {
     ...node.parts,
@@ -202,7 +184,6 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     scrub,
     losses,
     transactionWatch,
-    lostOffsets,
     authorizer: node.authorizer(image),
     checkListenerConfigs: (changes: ListenerConfigChanges) =>
       reconfigurables.validateReconfiguration(view.settingsAfter(changes)),
@@ -281,9 +262,11 @@ function idempotencyTopic(
 }
 
 async function register({ unlessAborted }: OpenNode, parts: Parts, running: RunningParts): Promise<void> {
-  const { config, life, logs, advertisedListeners: endpoints, onlineDirs: logDirs } = parts;
+  const { config, life, logs, replicas, advertisedListeners: endpoints, onlineDirs: logDirs } = parts;
   running.add('registration', () => life.shutDown());
-  const logEnds = () => leaderlessLogEnds(parts.metadata.appliedImage(), logs.all());
+  const isDurableUpTo = ({ topicPartition: { topic, partition } }: Log, endOffset: number): boolean =>
+    replicas.find(topic, partition)?.isDurableUpTo(endOffset) === true;
+  const logEnds = () => leaderlessLogEnds(parts.metadata.appliedImage(), logs.all(), isDurableUpTo);
   const missingHeads = () =>
     [...logs.all()].flatMap(({ topicId, topicPartition: { partition }, missingHead }) =>
       missingHead === undefined ? [] : { topicId, partition, firstOffset: missingHead.to },
@@ -330,9 +313,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
     parts.brokerClient.disconnectFromEnded(delta.brokers);
     parts.brokerClient.disconnectFromDeposed(delta);
     parts.topics.deleted.topicsChanged(delta.topics.values(), image);
-    const applied = brokerMetadata.apply(image, delta);
-    parts.lostOffsets.metadataChanged(delta, applied);
-    await applied;
+    await brokerMetadata.apply(image, delta);
     followMetadata(parts.tier, delta, ports);
     parts.notifyChange();
   });

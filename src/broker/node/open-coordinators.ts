@@ -7,9 +7,11 @@ import { groupNumber, rackAwareTags } from '../config/group-config.ts';
 import { CoordinatorPartitions } from '../coordinator/coordinator-partitions.ts';
 import { Coordinators, type CoordinatorTopic } from '../coordinator/coordinators.ts';
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
+import { LostOffsets } from '../coordinator/lost-offsets.ts';
 import { ClusterPersister } from '../coordinator/share/cluster-persister.ts';
 import type { Persister } from '../coordinator/share/persister.ts';
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
+import type { SendToBroker } from '../coordinator/share/state-requests.ts';
 import { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import {
   groupCoordinatorConfig,
@@ -65,6 +67,7 @@ interface CoordinatorParts {
   readonly ports: BrokerPorts;
   readonly image: () => MetadataImage;
   readonly writer: CoordinatorPartitions;
+  readonly lostOffsets: LostOffsets;
 }
 
 /** Creates the broker's coordinators. Each serves the partitions of its internal topic that this broker leads. */
@@ -83,7 +86,16 @@ export function openCoordinators(
   setMaxListeners(0, stopping.signal);
   const transactionalWrites = openTransactionalWrites(ports, image, brokerClient, verifications, stopping.signal);
   const writer = new CoordinatorPartitions(replicas, transactionalWrites);
-  const parts = { ports, image, writer };
+  const send: SendToBroker = (brokerId, api, body) => brokerClient.send(brokerId, api, body);
+  const lostOffsets = new LostOffsets({
+    clock,
+    image,
+    send,
+    incidents: ports.incidents,
+    logger: loggers.named('samsa.broker'),
+    isMirror: (topic) => ports.view.logConfig(topic).mirror !== null,
+  });
+  const parts = { ports, image, writer, lostOffsets };
 
   const ofShares = shareStateTopic(config);
   const shareWriteTimes = new TimeHistogram();
@@ -93,7 +105,7 @@ export function openCoordinators(
   const persister = new ClusterPersister({
     clock,
     image,
-    send: (brokerId, api, body) => brokerClient.send(brokerId, api, body),
+    send,
     createStateTopic: () => createInternalTopic(ofShares.name),
   });
 
@@ -145,7 +157,7 @@ export function openCoordinators(
 }
 
 function createShareCoordinator(
-  { ports, image, writer }: CoordinatorParts,
+  { ports, image, writer, lostOffsets }: CoordinatorParts,
   topic: CoordinatorTopic,
   shareWriteTimes: TimeHistogram,
 ): ShareCoordinator {
@@ -155,6 +167,7 @@ function createShareCoordinator(
     timeBudget,
     image,
     writer,
+    lostOffsets,
     logger: loggers.named('samsa.coordinator.share'),
     config: shareCoordinatorConfig(config),
     numPartitions: () => partitionCount(image(), topic),
@@ -163,7 +176,7 @@ function createShareCoordinator(
 }
 
 function createGroupCoordinator(
-  { ports, image, writer }: CoordinatorParts,
+  { ports, image, writer, lostOffsets }: CoordinatorParts,
   topic: CoordinatorTopic,
   persister: Persister,
 ): GroupCoordinator {
@@ -179,6 +192,7 @@ function createGroupCoordinator(
     random,
     writer,
     persister,
+    lostOffsets,
     maxStateBytes: () => maxStateBytes(ports),
     logger: loggers.named('samsa.coordinator.group'),
     config: groupCoordinatorConfig(config, {

@@ -48,6 +48,7 @@ import { DiskSpace } from '../log/directories/disk-space.ts';
 import { DiskStalls } from '../log/directories/disk-stalls.ts';
 import { WatchedFileSystem } from '../log/directories/watched-file-system.ts';
 import { ExpiryClock } from '../log/expiry-clock.ts';
+import { Incidents } from '../log/incidents.ts';
 import { refuseUnsafeFormat } from '../metadata/directories/unsafe-format.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { securityRecords } from '../metadata/image/security-records.ts';
@@ -286,6 +287,8 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
   const limits = createLimits();
   const reports = createStatusReports(config, certificates, limits, diskSpaces);
   reports.provide('stalls', () => stallFindings(config.nodeId, diskStalls));
+  const incidents = new Incidents(clock);
+  reports.provide('incidents', () => incidents.findings());
 
   const nodeConnections = new NodeConnections({
     config,
@@ -323,6 +326,7 @@ function createServices(options: NodeOptions, hasPeers: () => boolean, running: 
     diskStalls,
     limits,
     reports,
+    incidents,
     memberGrace: options.memberGrace,
     newClusterFeatures: options.release?.features,
     onFatal(failure) {

@@ -19,7 +19,7 @@ interface Dependencies {
 }
 
 export function openScrub(
-  { config, reports, clock, loggers }: BrokerPorts,
+  { config, reports, incidents, clock, loggers }: BrokerPorts,
   { logs, replicas, brokerClient, image }: Dependencies,
   running: RunningParts,
 ): { readonly repair: SegmentRepair; readonly scrub: Scrub; readonly losses: Losses } {
@@ -30,7 +30,7 @@ export function openScrub(
     const others = registration?.replicas.filter((id) => id !== nodeId) ?? [];
     return [...others.map((id) => replicaSource(brokerClient, id, partition)), ...remoteSource(partition, offset)];
   };
-  const repair = new SegmentRepair({ nodeId, clock, logger, logs, sourcesOf });
+  const repair = new SegmentRepair({ nodeId, incidents, logger, logs, sourcesOf });
   const scrub = new Scrub({
     clock,
     logger,
@@ -40,7 +40,6 @@ export function openScrub(
     bytesPerSecond: config.samsaLogScrubBytesPerSecond,
   });
   logs.watchCorruption((...report) => scrub.verifySoon(...report));
-  reports.provide('corruption', () => repair.findings());
   reports.provide('partitions', () => partitionFaultFindings(nodeId, { replicas, repair }));
   const losses = new Losses({ logs, replicas, repair, logger });
   reports.provide('losses', () => losses.report());

@@ -3,7 +3,7 @@
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { RunningParts } from '../../common/async/running-parts.ts';
-import { dataSafetyFindings, missingHeadFindings } from '../health/data-safety.ts';
+import { dataSafetyFindings, missingHeadFindings, reportDeletedHead } from '../health/data-safety.ts';
 import { strayFindings } from '../health/stray-logs.ts';
 import { ProducerLimit } from '../log/appends/producer-limit.ts';
 import { LogManager, type LogManagerOptions } from '../log/directories/log-manager.ts';
@@ -50,6 +50,7 @@ export async function openStorage(
     producerLimit: createProducerLimit(ports),
     onLogFailure: () => onLogFailure(),
     onMissingHead: (topicPartition) => onMissingHead(topicPartition),
+    onHeadDeleted: (topicPartition) => reportDeletedHead(ports.incidents, config.nodeId, topicPartition),
   });
   // Components stop in reverse order, so the logs close after everything below that writes to them.
   running.add('logs', () => {
@@ -122,7 +123,10 @@ function openLogs(
   metadata: MetadataNode,
   failed: ReadonlyMap<string, Error>,
   logDirs: LogDirs,
-  listeners: Pick<LogManagerOptions, 'onLogFailure' | 'onMissingHead' | 'retentionGuard' | 'producerLimit'>,
+  listeners: Pick<
+    LogManagerOptions,
+    'onLogFailure' | 'onMissingHead' | 'onHeadDeleted' | 'retentionGuard' | 'producerLimit'
+  >,
 ): Promise<LogManager> {
   return LogManager.open({
     fs,
@@ -177,11 +181,11 @@ function openLogs(
   });
 }
 
-function logFindings({ config, clock, expiryClock }: BrokerPorts, logs: LogManager): Finding[] {
+function logFindings({ config, expiryClock }: BrokerPorts, logs: LogManager): Finding[] {
   return [
     ...dataSafetyFindings(config.nodeId, { logs, expiryClock }),
     ...strayFindings(config.nodeId, logs),
-    ...missingHeadFindings(config.nodeId, [...logs.all()], clock.monotonic()),
+    ...missingHeadFindings(config.nodeId, [...logs.all()]),
   ];
 }
 

@@ -195,10 +195,17 @@ export class Follower {
   }
 
   /**
-   * Truncates the log, and checks whether committed records may be lost. The local high watermark can understate what
-   * was committed, because a follower learns it one fetch late and a restart restores it from a periodic checkpoint.
-   * Any truncated records that were written before an unclean election are therefore also treated as lost, unless
-   * the leader shows that they were never committed.
+   * Truncates the log, and reports the records as lost if they may have been committed. Those below the high watermark
+   * were. So may others that precede an unclean election, because a follower learns the high watermark one fetch late,
+   * and restores it from a periodic checkpoint.
+   *
+   * Example: this log has offsets 0 to 9, all of epoch 4, and the high watermark 6. The leader is in epoch 8.
+   *
+   * - Truncating at 5 is a loss, because offset 5 was committed.
+   * - Truncating at 7 is none if all elections were clean, because a clean leader has every committed record.
+   * - If epoch 8 began uncleanly, offsets 7 to 9 may have been committed, so that is a loss, with two exceptions.
+   *   The leader was also the last one, and is durable: it never finished flushing them, so it never committed them.
+   *   Or the last clean epoch was 6, and the leader has records of it: the clean leader of epoch 6 lacked them too.
    *
    * A gap before `offset` is fetched again, because it may be the place of a batch whose base offset is corrupt. A
    * replica that may be elected keeps the committed part, or it could assign those offsets a second time.

@@ -1,10 +1,9 @@
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
-import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
-import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
+import type { Incidents } from '../log/incidents.ts';
 import type { Log } from '../log/log.ts';
 import type { DamagedPart } from '../log/recovery/damage.ts';
 import { scanSealed } from '../log/recovery/segment-scan.ts';
@@ -17,8 +16,6 @@ import type { Partition } from './partition.ts';
  * been verified to match the range exactly.
  */
 const MAX_REPAIR_BYTES = 128 * 1024 ** 2;
-/** How long `samsa cluster` keeps reporting a repair after it has completed. */
-const REPAIR_REPORTED_MS = 24 * 60 * 60_000;
 
 /** Another copy of a partition's committed records. */
 export interface RepairSource {
@@ -29,7 +26,7 @@ export interface RepairSource {
 
 export interface SegmentRepairOptions {
   readonly nodeId: number;
-  readonly clock: Clock;
+  readonly incidents: Incidents;
   readonly logger: Logger;
   readonly logs: Pick<LogManager, 'reload'>;
   /** Returns the other copies of the partition that are expected to contain `offset`. */
@@ -66,7 +63,6 @@ export class SegmentRepair {
   readonly #options: SegmentRepairOptions;
   readonly #corrupt = new Map<Segment, Corruption>();
   #repairs = 0;
-  #lastRepair: { readonly partition: string; readonly atMs: number } | undefined;
 
   constructor(options: SegmentRepairOptions) {
     this.#options = options;
@@ -141,15 +137,6 @@ export class SegmentRepair {
       const isUnchanged = known.isCurrent() && (await this.#repair(known, signal)).parts.length === known.parts.length;
       if (!isUnchanged) await this.verify(known.partition, known.sealed, signal);
     }
-  }
-
-  /** Returns the recent repair that `samsa cluster` displays. */
-  findings(): Finding[] {
-    const { nodeId, clock } = this.#options;
-    const last = this.#lastRepair;
-    if (last === undefined || clock.monotonic() - last.atMs > REPAIR_REPORTED_MS) return [];
-    const text = `broker ${nodeId} has repaired corrupt records in ${last.partition}`;
-    return [{ status: 'warning', text, advice: 'Check its disk, which may be failing.' }];
   }
 
   #unrepaired(): Corruption[] {
@@ -240,7 +227,8 @@ export class SegmentRepair {
       if (bytes === undefined) continue;
       this.#repairs++;
       if (!(await log.overwrite(sealed.segment, part.position, bytes, isCurrent))) return 'the log has changed';
-      this.#lastRepair = { partition: partition.name, atMs: this.#options.clock.monotonic() };
+      const text = `broker ${this.#options.nodeId} has repaired corrupt records in ${partition.name}`;
+      this.#options.incidents.add(text, 'Check its disk, which may be failing.', partition.topicPartition.topic);
       const offsets = `${part.offset} to ${part.nextOffset - 1}`;
       this.#options.logger.warn(
         { partition: partition.name, segment: sealed.segment.path('.log'), offsets, source: source.name },

@@ -1,6 +1,7 @@
 /** Formats record keys and values in the same way as the decoders in `kafka-dump-log`. */
 import { codec } from '../../../protocol/codec.ts';
 import type { Record as LogRecord } from '../../../protocol/records/batch.ts';
+import { FIRST_SAMSA_TAG } from '../../../protocol/samsa/tags.ts';
 import { persisted } from '../../../protocol/schema/persisted.ts';
 import { groupMetadataValue } from '../../../protocol/schema/records/consumer-offsets.ts';
 import {
@@ -122,7 +123,10 @@ function skipping({ offset }: LogRecord, error: unknown): string {
 }
 
 function decoded(message: Message, version: number, reader: Reader): { [name: string]: JavaJson } {
-  return javaJson(message, version, codec(message, version, { exact: true }).decode(reader));
+  const json = javaJson(message, version, codec(message, version, { exact: true }).decode(reader));
+  // Kafka's tool does not know Samsa's tagged fields.
+  for (const name of Object.keys(json)) if (message.fields[name]!.options.tag! >= FIRST_SAMSA_TAG) delete json[name];
+  return json;
 }
 
 /** Decodes the members' subscriptions and assignments, which are embedded in the consumer protocol format. */

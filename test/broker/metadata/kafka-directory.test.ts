@@ -85,6 +85,7 @@ describe('a data directory written by Apache Kafka', () => {
       elr: [],
       lastKnownElr: [],
       formerReplicas: [],
+      lossEpoch: -1,
     });
     expect(partition?.leaderRecoveryState).toBe(0);
     const state = readFileSync(join(test.logDir, '__cluster_metadata-0', 'quorum-state'), 'utf8');

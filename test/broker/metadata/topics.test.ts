@@ -60,6 +60,7 @@ describe('createTopics', () => {
       elr: [],
       lastKnownElr: [],
       formerReplicas: [],
+      lossEpoch: -1,
     });
   });
 

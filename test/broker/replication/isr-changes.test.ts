@@ -58,6 +58,7 @@ function responseTo({ topics }: PartitionAlterations, error: ErrorName = 'NONE')
         elr: [],
         lastKnownElr: [],
         formerReplicas: [],
+        lossEpoch: -1,
       };
       return { partitionIndex, error, partition: error === 'NONE' ? partition : null };
     }),

@@ -26,6 +26,7 @@ const ledIn = (leaderEpoch: number): PartitionRegistration => ({
   elr: [],
   lastKnownElr: [],
   formerReplicas: [],
+  lossEpoch: -1,
 });
 
 /** Creates a partition leader in epoch 1 whose disk writes the test can delay. */

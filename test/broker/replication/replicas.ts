@@ -68,6 +68,7 @@ export function ledBy(replicas: readonly number[], leaderEpoch: number): Partiti
     elr: [],
     lastKnownElr: [],
     formerReplicas: [],
+    lossEpoch: -1,
   };
 }
 

@@ -1,5 +1,6 @@
 /** The scrub of a single replica. `test/simulation/tier/bit-rot.test.ts` tests repairs in a cluster (ADR 0087). */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Incidents } from '../../../src/broker/log/incidents.ts';
 import { Scrub } from '../../../src/broker/replication/scrub.ts';
 import { type RepairSource, SegmentRepair } from '../../../src/broker/replication/segment-repair.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
@@ -26,7 +27,13 @@ async function scrubbing(offsets: readonly number[], read: RepairSource['read'] 
   const lines: string[] = [];
   const logger = linesLogger(lines);
   const sourcesOf = () => [{ name: 'broker 2', read }];
-  const repair = new SegmentRepair({ nodeId: 1, clock, logger, logs: { reload: vi.fn() }, sourcesOf });
+  const repair = new SegmentRepair({
+    nodeId: 1,
+    incidents: new Incidents(clock),
+    logger,
+    logs: { reload: vi.fn() },
+    sourcesOf,
+  });
   const replicas = {
     *all() {
       yield leader;

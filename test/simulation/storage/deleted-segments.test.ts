@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { planManualReassignments } from '../../../src/admin/manual-reassignments.ts';
 import { executeReassignments } from '../../../src/admin/reassignments.ts';
-import { missingHeadFindings } from '../../../src/broker/health/data-safety.ts';
 import { Fetcher } from '../../../src/client/consume/fetch.ts';
 import { listOffsets } from '../../../src/client/consume/offsets.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
+import { readReport } from '../../../src/client/samsa/reports.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { reassign } from '../../support/reassign.ts';
 import { BrokerCluster, imageOf, LOG_DIR, type Node, SOON_MS } from '../broker-cluster.ts';
@@ -112,8 +112,9 @@ class Drill extends BrokerCluster {
     expect(this.problems).toEqual([]);
     expect(this.warnings.filter((message) => /unclean/.test(message))).toEqual([]);
     expect(this.warnings.join('\n')).toContain(`offsets 0 to ${offset - 1} of orders-0 count as deleted`);
-    const logs = this.nodes.map(({ broker }) => broker.replicas.get(PLACE).log);
-    expect(missingHeadFindings(1, logs, this.time.monotonic()).at(-1)?.text).toContain('count as deleted: orders-0');
+    const reports = this.nodes.map(({ id, broker }) => readReport(broker.localClient().cluster, id, 'incidents'));
+    const texts = (await this.finish(Promise.all(reports))).flat().map((finding) => finding?.text);
+    expect(texts).toContainEqual(expect.stringContaining('count as deleted: orders-0'));
   }
 }
 

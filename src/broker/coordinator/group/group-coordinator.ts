@@ -1,6 +1,7 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { inParallel } from '../../../common/async/in-parallel.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import { GROUP_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
@@ -13,6 +14,7 @@ import { METADATA_VERSION } from '../../metadata/features.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
 import { NEW_CLUSTER_VERSION } from '../../metadata/releases.ts';
 import type { Coordinator } from '../coordinators.ts';
+import type { LostOffsets, Position, Rewind } from '../lost-offsets.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, rethrowForCommit, rethrowForHeartbeat, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter, TransactionEnd } from '../runtime/partition-writer.ts';
@@ -43,13 +45,7 @@ import { commitOffsets, commitTransactionalOffsets } from './offsets/commit-offs
 import { deleteOffsets, deleteOffsetsOfTopics } from './offsets/delete-offsets.ts';
 import { fetchOffsets } from './offsets/fetch-offsets.ts';
 import { renewPolledOffsets } from './offsets/renew-offsets.ts';
-import {
-  type AwaitsRewind,
-  type KnownEnd,
-  type RewoundOffset,
-  rewindInProgress,
-  rewindOffsets,
-} from './offsets/rewind-offsets.ts';
+import { rewindOffsets, rewound } from './offsets/rewind-offsets.ts';
 import type {
   CommitRequest,
   DescribedGroup,
@@ -86,6 +82,7 @@ export interface GroupCoordinatorOptions {
   readonly maxStateBytes?: () => number;
   /** The client that the group coordinator uses to store share group state on the share coordinators. */
   readonly persister: Persister;
+  readonly lostOffsets: Pick<LostOffsets, 'needsCheck' | 'check'>;
   readonly numPartitions: () => number;
   /**
    * Defers the callback until all requests that have already arrived are queued. By default, it runs once the event
@@ -94,6 +91,7 @@ export interface GroupCoordinatorOptions {
   readonly afterQueuedWork?: (callback: () => void) => void;
 }
 
+const PARALLEL_CHECKS = 16;
 const NO_MEMBER: GroupReader = { memberId: null, memberEpoch: -1 };
 
 const UNAVAILABLE: ReadonlySet<ErrorName> = new Set([
@@ -107,13 +105,13 @@ const UNAVAILABLE: ReadonlySet<ErrorName> = new Set([
  * to their group's shard. Methods reject with a `KafkaError` if the whole request fails.
  */
 export class GroupCoordinator implements Coordinator {
-  awaitsRewind: AwaitsRewind = () => false;
   readonly counts = new GroupCounts();
   readonly share: ShareGroups;
   readonly usage: GroupState['usage'];
   readonly #runtime: CoordinatorRuntime<GroupShard, GroupRecord>;
   readonly #config: GroupCoordinatorConfig;
   readonly #numPartitions: () => number;
+  readonly #lostOffsets: GroupCoordinatorOptions['lostOffsets'];
   readonly #logger: Logger;
   readonly #timeBudget: TimeBudget;
   #isStopping = false;
@@ -122,6 +120,7 @@ export class GroupCoordinator implements Coordinator {
     const { writer, clock, expiryClock = clock, timeBudget, image, logger, random, config, grace } = options;
     this.#config = config;
     this.#numPartitions = options.numPartitions;
+    this.#lostOffsets = options.lostOffsets;
     this.#logger = logger;
     this.#timeBudget = timeBudget;
 
@@ -191,16 +190,6 @@ export class GroupCoordinator implements Coordinator {
     for (const outcome of outcomes) {
       if (outcome.status === 'fulfilled' || toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') continue;
       this.#logger.error({ err: outcome.reason }, 'failed to remove the offsets of deleted topics');
-    }
-  }
-
-  /** Rewinds the offsets that are beyond `ends`, unless another broker coordinates them. Returns those that changed. */
-  async rewindOffsets(partition: number, ends: ReadonlyMap<string, KnownEnd>): Promise<RewoundOffset[]> {
-    try {
-      return await this.#runtime.write('rewind-offsets', partition, ({ state }) => rewindOffsets(state, ends));
-    } catch (failure) {
-      if (UNAVAILABLE.has(toCoordinatorError(failure))) return [];
-      throw failure;
     }
   }
 
@@ -344,7 +333,8 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /**
-   * Fetches the offsets of `partitions`, or all of the group's offsets if it is null.
+   * Fetches the stored offsets of `partitions`, or all of the group's offsets if it is null. Pass them to `checkOffsets`
+   * before a client gets them.
    * @param requireStable wait for pending commits, and return an error for offsets that an open transaction may change
    * @param reader the consumer group member that sent the request
    */
@@ -354,26 +344,36 @@ export class GroupCoordinator implements Coordinator {
     requireStable = false,
     reader: GroupReader = NO_MEMBER,
   ): Promise<FetchedOffset[]> {
-    const fetch = (state: GroupState, at: number): FetchedOffset[] => {
-      const found = fetchOffsets(state, groupId, partitions, reader, at);
-      const doubtful = found.find((each) => each.offset > 0 && this.awaitsRewind(each));
-      if (doubtful !== undefined) throw rewindInProgress(doubtful);
-      return found;
-    };
+    const fetch = (state: GroupState, at: number) => fetchOffsets(state, groupId, partitions, reader, at);
     if (requireStable) {
       return this.#write(groupId, 'fetch-offsets', (state) => ({ records: [], response: fetch(state, LATEST) }));
     }
     return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) => fetch(state, committed));
   }
 
-  /** Restarts the retention of a group's offsets in `topics`. */
-  async renewOffsets(groupId: string, topics: ReadonlySet<string>): Promise<void> {
+  /**
+   * Lowers the fetched offsets that are beyond the end of a log that has lost records (see `LostOffsets`).
+   * @throws COORDINATOR_LOAD_IN_PROGRESS
+   */
+  async checkOffsets(groupId: string, fetched: FetchedOffset[]): Promise<FetchedOffset[]> {
+    const positions = fetched.map((each) => ({ ...each, groupId }));
+    const doubtful = positions.filter((position) => this.#lostOffsets.needsCheck(position));
+    if (doubtful.length === 0) return fetched;
+
+    const checked = new Map<Position, Rewind>();
     try {
-      await this.#write(groupId, 'renew-offsets', (state) => renewPolledOffsets(state, groupId, topics));
-    } catch (failure) {
-      // Consumers must be able to read while the offsets topic rejects writes. Their next poll tries again.
-      if (!(failure instanceof KafkaError)) throw failure;
+      await inParallel(doubtful, PARALLEL_CHECKS, async (position) => {
+        checked.set(position, await this.#lostOffsets.check(position));
+      });
+    } finally {
+      await this.#writeIfPossible(groupId, 'rewind-offsets', (state) => rewindOffsets(state, checked));
     }
+    return positions.map((position) => (checked.has(position) ? rewound(position, checked.get(position)!) : position));
+  }
+
+  /** Restarts the retention of a group's offsets in `topics`. */
+  renewOffsets(groupId: string, topics: ReadonlySet<string>): Promise<void> {
+    return this.#writeIfPossible(groupId, 'renew-offsets', (state) => renewPolledOffsets(state, groupId, topics));
   }
 
   /** The number of members with a pending JoinGroup or SyncGroup request. */
@@ -452,6 +452,19 @@ export class GroupCoordinator implements Coordinator {
       return await this.#runtime.write(name, this.partitionFor(groupId), ({ state }) => operation(state));
     } catch (failure) {
       throw asCoordinatorError(failure);
+    }
+  }
+
+  /** Consumers must be able to read while the offsets topic rejects writes. Their next fetch repeats the operation. */
+  async #writeIfPossible(
+    groupId: string,
+    name: string,
+    decide: (state: GroupState) => GroupWrite<void>,
+  ): Promise<void> {
+    try {
+      await this.#write(groupId, name, decide);
+    } catch (failure) {
+      if (!(failure instanceof KafkaError)) throw failure;
     }
   }
 

@@ -117,7 +117,7 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
 export function newOffsetCommitValue(
   value: Pick<OffsetCommitValue, 'offset' | 'metadata' | 'commitTimestamp'> & Partial<OffsetCommitValue>,
 ): OffsetCommitValue {
-  return { leaderEpoch: -1, expireTimestamp: NO_EXPIRY, topicId: ZERO_UUID, ...value };
+  return { leaderEpoch: -1, expireTimestamp: NO_EXPIRY, topicId: ZERO_UUID, seenEpoch: -1, ...value };
 }
 
 export function offsetTombstone(group: string, topic: string, partition: number): OffsetCommitRecord {

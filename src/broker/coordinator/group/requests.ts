@@ -147,6 +147,8 @@ export interface FetchedOffset extends TopicPartition {
   readonly offset: number;
   readonly leaderEpoch: number;
   readonly metadata: string;
+  /** See `CommittedOffset.seenEpoch`. */
+  readonly seenEpoch: number;
 }
 
 export interface ListedGroup {

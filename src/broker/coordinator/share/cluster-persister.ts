@@ -78,7 +78,9 @@ export class ClusterPersister implements Persister {
   }
 
   async read(key: SharePartitionKey, leaderEpoch: number): Promise<ReadState> {
-    const { stateEpoch, startOffset, stateBatches } = await this.#call(key, { kind: 'read', fields: { leaderEpoch } });
+    const lossEpoch = this.#options.image().topicsById.get(key.topicId)?.partitions.get(key.partition)?.lossEpoch ?? -1;
+    const fields = { leaderEpoch, lossEpoch };
+    const { stateEpoch, startOffset, stateBatches } = await this.#call(key, { kind: 'read', fields });
     return { stateEpoch, startOffset, stateBatches };
   }
 

@@ -39,7 +39,7 @@ const NO_STATE: StateSummary = {
 };
 
 export function initializeState(situation: Situation, stateEpoch: number, startOffset: number): ShareDecision<void> {
-  const { key, stored, nowMs } = situation;
+  const { key, stored, image, nowMs } = situation;
   checkNotNegative('state epoch', stateEpoch);
   if (stored !== undefined) checkStateEpoch(stored, stateEpoch);
   checkExists(situation);
@@ -51,6 +51,7 @@ export function initializeState(situation: Situation, stateEpoch: number, startO
     snapshotEpoch: stored === undefined ? 0 : stored.state.snapshotEpoch + 1,
     stateEpoch,
     leaderEpoch: 0,
+    seenEpoch: image.topicsById.get(key.topicId)!.partitions.get(key.partition)!.leaderEpoch,
     startOffset,
     deliveryCompleteCount: startOffset === UNINITIALIZED ? UNINITIALIZED : 0,
     createTimestamp: nowMs,
@@ -85,7 +86,9 @@ export function writeState(situation: Situation, write: StateWrite): ShareDecisi
   const { snapshotEpoch, leaderEpoch } = stored.state;
   const { startOffset, deliveryCompleteCount } = furthest(write, stored.state);
   const stateBatches = combineBatches(write.stateBatches, startOffset);
-  const update = { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches };
+  // A leader whose epoch was bumped writes without reading again.
+  const seenEpoch = write.leaderEpoch > stored.seenEpoch ? write.leaderEpoch : -1;
+  const update = { snapshotEpoch, leaderEpoch, seenEpoch, startOffset, deliveryCompleteCount, stateBatches };
   return { records: [recordOf(situation, stored, update)], response: undefined };
 }
 

@@ -1,50 +1,34 @@
-/** Moves share partitions back to the end of a log that has lost records, so that no group skips their successors. */
-import { partitionName } from '../../../../protocol/topic-partition.ts';
-import type { MetadataImage } from '../../metadata/image/image.ts';
-import type { KnownEnd, RewoundOffset } from '../group/offsets/rewind-offsets.ts';
-import type { ShareDecision } from './decisions.ts';
-import type { ShareRecord } from './share-records.ts';
-import type { ShareShard } from './share-shard.ts';
+import type { Rewind } from '../lost-offsets.ts';
+import type { ShareDecision, Situation } from './decisions.ts';
+import type { ShareSnapshot } from './share-records.ts';
 
 /** The delivery states acknowledged and archived. */
 const COMPLETE_STATES = [2, 4];
 
-/** @param ends keyed by partition name */
-export function rewindStates(
-  { states }: ShareShard,
-  { topicsById }: MetadataImage,
-  ends: ReadonlyMap<string, KnownEnd>,
-): ShareDecision<RewoundOffset[]> {
-  const records: ShareRecord[] = [];
-  const rewound: RewoundOffset[] = [];
-  for (const { key, state, highestLeaderEpoch } of states.values()) {
-    const { groupId, topicId, partition } = key;
-    const topic = topicsById.get(topicId)?.name ?? '';
-    const end = ends.get(partitionName({ topic, partition }));
-    // A state that the new leader has used, or that an administrator has set since, is about the new records.
-    if (end === undefined || highestLeaderEpoch >= end.leaderEpoch || state.createTimestamp > end.atMs) continue;
-    const { endOffset, leaderEpoch } = end;
-    const committedOffset = Math.max(state.startOffset, (state.stateBatches.at(-1)?.lastOffset ?? -1) + 1);
-    if (committedOffset <= endOffset) continue;
+/** The offset after the last record that the state describes. */
+export function endOf({ startOffset, stateBatches }: ShareSnapshot): number {
+  return Math.max(startOffset, (stateBatches.at(-1)?.lastOffset ?? -1) + 1);
+}
 
-    const stateBatches = state.stateBatches
-      .filter(({ firstOffset }) => firstOffset < endOffset)
-      .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }));
-    const complete = stateBatches.filter(({ deliveryState }) => COMPLETE_STATES.includes(deliveryState));
-    const value = {
-      ...state,
-      snapshotEpoch: state.snapshotEpoch + 1,
-      // This fences the delayed writes of earlier leaders.
-      leaderEpoch,
-      startOffset: Math.min(state.startOffset, endOffset),
-      deliveryCompleteCount: complete.reduce(
-        (sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1,
-        0,
-      ),
-      stateBatches,
-    };
-    records.push({ kind: 'snapshot', key, value });
-    rewound.push({ groupId, topic, partition, committedOffset, endOffset });
-  }
-  return { records, response: rewound, isDivisible: true };
+/** Stores the outcome of a check (see `LostOffsets`), unless the state has seen the loss meanwhile. */
+export function rewindState({ key, stored }: Situation, { endOffset, lossEpoch }: Rewind): ShareDecision<void> {
+  if (stored === undefined || stored.seenEpoch >= lossEpoch) return { records: [], response: undefined };
+  const { state } = stored;
+  const value = {
+    ...(endOf(state) > endOffset ? truncated(state, endOffset) : state),
+    snapshotEpoch: state.snapshotEpoch + 1,
+    // This fences the delayed writes of the leaders before the loss.
+    leaderEpoch: lossEpoch,
+  };
+  return { records: [{ kind: 'snapshot', key, value }], response: undefined };
+}
+
+function truncated(state: ShareSnapshot, endOffset: number): ShareSnapshot {
+  const stateBatches = state.stateBatches
+    .filter(({ firstOffset }) => firstOffset < endOffset)
+    .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }));
+  const deliveryCompleteCount = stateBatches
+    .filter(({ deliveryState }) => COMPLETE_STATES.includes(deliveryState))
+    .reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0);
+  return { ...state, startOffset: Math.min(state.startOffset, endOffset), deliveryCompleteCount, stateBatches };
 }

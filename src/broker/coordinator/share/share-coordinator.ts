@@ -14,12 +14,7 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
 import type { Coordinator } from '../coordinators.ts';
-import {
-  type AwaitsRewind,
-  type KnownEnd,
-  type RewoundOffset,
-  rewindInProgress,
-} from '../group/offsets/rewind-offsets.ts';
+import type { LostOffsets } from '../lost-offsets.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter } from '../runtime/partition-writer.ts';
@@ -37,7 +32,7 @@ import {
   writeState,
 } from './decisions.ts';
 import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';
-import { rewindStates } from './rewind-states.ts';
+import { endOf, rewindState } from './rewind-states.ts';
 import { type ShareRecord, shareRecordSerde } from './share-records.ts';
 import { ShareShard, type StoredState } from './share-shard.ts';
 
@@ -54,6 +49,7 @@ export interface ShareCoordinatorOptions {
   readonly image: () => MetadataImage;
   readonly logger: Logger;
   readonly config: ShareCoordinatorConfig;
+  readonly lostOffsets: Pick<LostOffsets, 'needsCheck' | 'check'>;
   readonly numPartitions: () => number;
   /** Called with the duration of each successful `write`. */
   readonly onWritten: (durationMs: number) => void;
@@ -71,7 +67,6 @@ export interface ShardSummary {
  * they can reject with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS.
  */
 export class ShareCoordinator implements Coordinator, Persister {
-  awaitsRewind: AwaitsRewind = () => false;
   readonly #options: ShareCoordinatorOptions;
   readonly #runtime: CoordinatorRuntime<ShareShard, ShareRecord>;
   readonly #upkeep: BackgroundTasks;
@@ -127,22 +122,29 @@ export class ShareCoordinator implements Coordinator, Persister {
     return this.#decide('initialize-state', key, (situation) => initializeState(situation, stateEpoch, startOffset));
   }
 
-  read(key: SharePartitionKey, leaderEpoch: number): Promise<ReadState> {
-    const place = { topic: this.#options.image().topicsById.get(key.topicId)?.name ?? '', partition: key.partition };
-    if (this.awaitsRewind(place)) return Promise.reject(rewindInProgress(place));
+  /** @param lossEpoch the partition's loss epoch, as its leader knows it */
+  async read(key: SharePartitionKey, leaderEpoch: number, lossEpoch = -1): Promise<ReadState> {
+    await this.#checkForLoss(key, lossEpoch);
     return this.#decide('read-state', key, (situation) => readState(situation, leaderEpoch));
   }
 
-  /** Rewinds the states in one partition of __share_group_state. Does nothing unless this broker leads it. */
-  async rewindStates(partition: number, ends: ReadonlyMap<string, KnownEnd>): Promise<RewoundOffset[]> {
-    try {
-      return await this.#runtime.write('rewind', partition, (shard) =>
-        rewindStates(shard, this.#options.image(), ends),
-      );
-    } catch (failure) {
-      if (toCoordinatorError(failure) !== 'UNKNOWN_SERVER_ERROR') return [];
-      throw failure;
+  /** Rewinds a state that is beyond the end of a log that has lost records (see `LostOffsets`). */
+  async #checkForLoss(key: SharePartitionKey, knownLossEpoch = -1): Promise<void> {
+    const { image, lostOffsets } = this.#options;
+    const topic = image().topicsById.get(key.topicId);
+    const lossEpoch = topic?.partitions.get(key.partition)?.lossEpoch ?? -1;
+    // A read stores the leader's epoch, which would hide a loss that this broker has yet to learn of.
+    if (lossEpoch < knownLossEpoch) {
+      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', "the share coordinator's metadata is behind the leader's");
     }
+    if (topic === undefined || lossEpoch < 0) return;
+
+    const stored = await this.#decide('find-state', key, (situation) => ({ records: [], response: situation.stored }));
+    if (stored === undefined) return;
+    const position = { ...key, topic: topic.name, offset: endOf(stored.state), seenEpoch: stored.seenEpoch };
+    if (!lostOffsets.needsCheck(position)) return;
+    const rewind = await lostOffsets.check(position);
+    await this.#decide('rewind-state', key, (situation) => rewindState(situation, rewind));
   }
 
   async write(key: SharePartitionKey, write: StateWrite): Promise<void> {
@@ -156,7 +158,8 @@ export class ShareCoordinator implements Coordinator, Persister {
     return this.#decide('delete-state', key, deleteState);
   }
 
-  readSummary(key: SharePartitionKey): Promise<StateSummary> {
+  async readSummary(key: SharePartitionKey): Promise<StateSummary> {
+    await this.#checkForLoss(key);
     return this.#decide('read-summary', key, summarizeState);
   }
 

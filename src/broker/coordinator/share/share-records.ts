@@ -17,6 +17,8 @@ import type { SharePartitionKey, StateBatch } from './persister.ts';
 export interface ShareUpdate {
   readonly snapshotEpoch: number;
   readonly leaderEpoch: number;
+  /** See `StoredState.seenEpoch`. Stored only if `leaderEpoch` is lower. */
+  readonly seenEpoch?: number;
   readonly startOffset: number;
   readonly deliveryCompleteCount: number;
   readonly stateBatches: readonly StateBatch[];

@@ -14,6 +14,8 @@ export interface StoredState {
    * the share partition is reinitialized.
    */
   readonly highestLeaderEpoch: number;
+  /** The leader epoch in which the offsets of the state were valid, or −1 if that is unknown (see `LostOffsets`). */
+  readonly seenEpoch: number;
   /** The number of updates since the latest snapshot. */
   readonly numUpdates: number;
   /**
@@ -65,6 +67,7 @@ export class ShareShard implements Shard<ShareRecord> {
         key,
         state: value,
         highestLeaderEpoch,
+        seenEpoch: seenEpochOf(value),
         numUpdates: 0,
         hasProgress,
         snapshotOffset: offset,
@@ -72,10 +75,12 @@ export class ShareShard implements Shard<ShareRecord> {
       return;
     }
     const { state = PRUNED, numUpdates = 0, hasProgress = false, snapshotOffset = offset } = before ?? {};
+    const next = updated(state, value);
     const after = {
       key,
-      state: updated(state, value),
+      state: next,
       highestLeaderEpoch,
+      seenEpoch: seenEpochOf(next),
       numUpdates: numUpdates + 1,
       hasProgress: hasProgress || value.startOffset > state.startOffset || value.stateBatches.length > 0,
       snapshotOffset,
@@ -91,6 +96,11 @@ export class ShareShard implements Shard<ShareRecord> {
   onUnloaded(): void {}
 }
 
+/** An initialization stores the leader epoch 0 whatever the partition's epoch is, so that value proves nothing. */
+function seenEpochOf({ leaderEpoch, seenEpoch = -1 }: ShareSnapshot): number {
+  return leaderEpoch > 0 ? Math.max(leaderEpoch, seenEpoch) : seenEpoch;
+}
+
 /** Applies an update to a snapshot. Kafka versions before 4.4 wrote −1 for an unchanged start offset or epoch. */
 export function updated(state: ShareSnapshot, update: ShareUpdate): ShareSnapshot {
   const startOffset = update.startOffset === -1 ? state.startOffset : update.startOffset;
@@ -98,6 +108,7 @@ export function updated(state: ShareSnapshot, update: ShareUpdate): ShareSnapsho
     ...state,
     startOffset,
     leaderEpoch: update.leaderEpoch === -1 ? state.leaderEpoch : update.leaderEpoch,
+    seenEpoch: Math.max(state.seenEpoch ?? -1, update.seenEpoch ?? -1),
     deliveryCompleteCount: update.deliveryCompleteCount,
     stateBatches: combineBatches([...state.stateBatches, ...update.stateBatches], startOffset),
   };

@@ -78,6 +78,8 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly isUnderReplicated?: (tp: TopicPartition) => boolean;
   /** Called when the oldest segments of an open log turn out to have been deleted by hand. */
   readonly onMissingHead?: (topicPartition: TopicPartition) => void;
+  /** See `LogOptions.onHeadDeleted`. */
+  readonly onHeadDeleted?: (topicPartition: TopicPartition) => void;
   /** Called when a single log fails for a reason other than its disk. */
   readonly onLogFailure?: () => void;
   /** Called when a log directory's disk fails. Its logs then reject all operations. */

@@ -2,6 +2,7 @@
  * Unclean recovery (KIP-966). When no replica is known to have all committed records, the controller waits until every
  * replica has reported where its log ends, and then elects the replica with the most complete log (ADR 0089).
  */
+import { NO_LEADER } from '../../../../protocol/constants.ts';
 import { partitionKey, partitionName } from '../../../../protocol/topic-partition.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { ControllerConfig } from '../controller-config.ts';
@@ -23,7 +24,7 @@ interface Report {
   readonly ends: ReadonlyMap<string, LogEnd> | undefined;
 }
 
-interface Candidate extends Pick<LogEnd, 'lastEpoch' | 'endOffset' | 'epochs' | 'isDamaged'> {
+interface Candidate extends LogEnd {
   readonly brokerId: number;
 }
 
@@ -41,14 +42,15 @@ export class UncleanRecovery {
     this.#logger = logger;
   }
 
-  /**
-   * Stores the log end offsets reported in a heartbeat, and returns the records for any leader elections that can now
-   * take place.
-   */
-  heartbeat(state: MetadataImage, config: ControllerConfig, request: BrokerHeartbeatRequest): MetadataRecord[] {
-    const { brokerId, brokerEpoch, logEnds } = request;
+  /** Stores the log end offsets that a heartbeat reports. */
+  note({ brokerId, brokerEpoch, logEnds }: BrokerHeartbeatRequest): void {
     const ends = logEnds && new Map(logEnds.map((end) => [partitionKey(end), end]));
     this.#reports.set(brokerId, { brokerEpoch, ends });
+  }
+
+  /** Returns the records for the leader elections that can take place after a heartbeat. */
+  heartbeat(state: MetadataImage, config: ControllerConfig, request: BrokerHeartbeatRequest): MetadataRecord[] {
+    const { brokerId, logEnds } = request;
     if (logEnds?.length === 0) return [];
     const writer = new RecordWriter(state);
     const records: MetadataRecord[] = [];
@@ -70,7 +72,26 @@ export class UncleanRecovery {
         'no replica is known to be complete; electing the one with the most complete log',
       );
     }
-    return records;
+    return this.markLossless(state, records);
+  }
+
+  /**
+   * Marks the elections that lose nothing: the last leader is durable and undamaged, and the new one has all of its
+   * records. They leave the partition's loss epoch alone (ADR 0345).
+   */
+  markLossless(state: MetadataImage, records: readonly MetadataRecord[]): MetadataRecord[] {
+    return records.map((record) => {
+      if (record.type !== 'PartitionChangeRecord') return record;
+      const { topicId, partitionId, leader } = record.value;
+      const partition = state.topicsById.get(topicId)?.partitions.get(partitionId);
+      if (partition?.leader !== NO_LEADER || partition.elr.includes(leader)) return record;
+
+      const candidates = this.#candidates(state, topicId, partition);
+      const last = candidates.find(({ brokerId }) => brokerId === (partition.isr[0] ?? partition.lastKnownElr[0]));
+      const next = candidates.find(({ brokerId }) => brokerId === leader);
+      if (!last?.isDurable || next?.lastEpoch !== last.lastEpoch || next.endOffset < last.endOffset) return record;
+      return new RecordWriter(state).write('PartitionChangeRecord', { ...record.value, isLossless: true });
+    });
   }
 
   /**
@@ -120,8 +141,7 @@ export class UncleanRecovery {
       const report = this.#reports.get(brokerId);
       const end = report?.ends?.get(partitionKey({ topicId, partition: partition.partition }));
       if (end?.leaderEpoch !== leaderEpoch || report?.brokerEpoch !== state.brokers.get(brokerId)?.epoch) return [];
-      const { lastEpoch, endOffset, epochs, isDamaged } = end;
-      return [{ brokerId, lastEpoch, endOffset, epochs, isDamaged }];
+      return [{ brokerId, ...end }];
     });
   }
 }

@@ -97,6 +97,7 @@ function* topicRecords(
       eligibleLeaderReplicas: partition.elr.length === 0 ? null : partition.elr,
       lastKnownElr: partition.lastKnownElr.length === 0 ? null : partition.lastKnownElr,
       formerReplicas: partition.formerReplicas.length === 0 ? null : partition.formerReplicas,
+      lossEpoch: partition.lossEpoch,
     });
   }
 }

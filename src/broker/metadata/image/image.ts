@@ -3,6 +3,7 @@
  * change, and `MetadataDelta` contains the changes.
  */
 import { LeaderRecoveryState } from '../../../../protocol/constants.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { checkStoredConfigs } from '../../config/stored-configs.ts';
 import type { ClientQuotas } from './client-quotas.ts';
@@ -40,6 +41,8 @@ export interface PartitionRegistration {
   readonly lastKnownElr: readonly number[];
   /** The brokers that the partition was reassigned away from, and that may still have its log (ADR 0004). */
   readonly formerReplicas: readonly number[];
+  /** The last leader epoch whose leader may have lacked committed records when it was elected, or −1 (ADR 0345). */
+  readonly lossEpoch: number;
 }
 
 export interface TopicImage {
@@ -102,6 +105,13 @@ export function hasOnlineDirectory(
 /** Whether a broker has an uncordoned directory for new replicas (KIP-1066). */
 export function hasOpenDirectory({ directories, cordonedDirectories }: BrokerRegistration): boolean {
   return directories.length === 0 || directories.some((id) => cordonedDirectories?.includes(id) !== true);
+}
+
+export function findPartition(
+  { topicsByName }: MetadataImage,
+  { topic, partition }: TopicPartition,
+): PartitionRegistration | undefined {
+  return topicsByName.get(topic)?.partitions.get(partition);
 }
 
 /** Whether the leader has just won an unclean election, and may lack records that another replica has. */

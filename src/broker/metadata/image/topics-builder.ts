@@ -1,3 +1,4 @@
+import { LeaderRecoveryState, NO_LEADER } from '../../../../protocol/constants.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
@@ -200,6 +201,7 @@ function registrationOf(value: PartitionValue): PartitionRegistration {
     elr: list(value.eligibleLeaderReplicas),
     lastKnownElr: list(value.lastKnownElr),
     formerReplicas: list(value.formerReplicas),
+    lossEpoch: value.lossEpoch,
   };
 }
 
@@ -207,6 +209,9 @@ function registrationOf(value: PartitionValue): PartitionRegistration {
 export function mergeChange(before: PartitionRegistration, value: PartitionChangeValue): PartitionRegistration {
   const replicas = value.replicas ?? before.replicas;
   const leaderChanges = value.leader !== NO_LEADER_CHANGE;
+  const leaderRecoveryState =
+    value.leaderRecoveryState === NO_RECOVERY_STATE_CHANGE ? before.leaderRecoveryState : value.leaderRecoveryState;
+  const mayLose = !value.isLossless && electsIneligible(before, value.leader, leaderRecoveryState);
   return {
     partition: before.partition,
     replicas,
@@ -218,15 +223,25 @@ export function mergeChange(before: PartitionRegistration, value: PartitionChang
     leaderEpoch: leaderChanges ? before.leaderEpoch + 1 : before.leaderEpoch,
     partitionEpoch: before.partitionEpoch + 1,
     directories: value.directories ?? directoriesFor(replicas, before),
-    leaderRecoveryState:
-      value.leaderRecoveryState === NO_RECOVERY_STATE_CHANGE ? before.leaderRecoveryState : value.leaderRecoveryState,
+    leaderRecoveryState,
     elr: value.eligibleLeaderReplicas === null ? before.elr : list(value.eligibleLeaderReplicas),
     lastKnownElr: value.lastKnownElr === null ? before.lastKnownElr : list(value.lastKnownElr),
     formerReplicas:
       value.replicas === null
         ? before.formerReplicas
         : list([...before.formerReplicas, ...before.replicas].filter((id) => !replicas.includes(id))),
+    lossEpoch: mayLose ? before.leaderEpoch + 1 : before.lossEpoch,
   };
+}
+
+/**
+ * Whether a change elects a leader that is not known to have all committed records. After an outage, only eligible
+ * leader replicas are. Without that feature, the last member of the ISR is elected whatever it has lost.
+ */
+function electsIneligible(before: PartitionRegistration, leader: number, leaderRecoveryState: number): boolean {
+  if (leader === NO_LEADER_CHANGE || leader === NO_LEADER || leader === before.leader) return false;
+  if (before.leader === NO_LEADER) return !before.elr.includes(leader);
+  return leaderRecoveryState === LeaderRecoveryState.RECOVERING;
 }
 
 /**

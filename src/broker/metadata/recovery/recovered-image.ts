@@ -83,6 +83,7 @@ export function recoveredImage(
       addingReplicas: [],
       removingReplicas: [],
       formerReplicas: [...old.formerReplicas, ...old.replicas].filter((id) => !replicas.includes(id)),
+      lossEpoch: state === 'in-sync' ? old.lossEpoch : old.leaderEpoch + EPOCH_GAP,
       leader: NO_LEADER,
       leaderEpoch: old.leaderEpoch + EPOCH_GAP,
       partitionEpoch: old.partitionEpoch + EPOCH_GAP,

@@ -15,7 +15,7 @@ import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { topicId } from '../support/consumer-fixture.ts';
 import { settled } from '../support/counters.ts';
 import { FakePartitionWriter } from '../support/fake-partition-writer.ts';
-import { errorOf } from '../support/group-fixture.ts';
+import { errorOf, NO_LOSSES } from '../support/group-fixture.ts';
 import { imageWith } from '../support/share-image.ts';
 
 const MINUTE_MS = 60_000;
@@ -55,6 +55,7 @@ async function start(writer = new PrunedLog(), topics: Record<string, number[]> 
     logger: silentLogger,
     numPartitions: () => 1,
     onWritten: () => {},
+    lostOffsets: NO_LOSSES,
     config: {
       updatesPerSnapshot: 3,
       coldSnapshotIntervalMs: 5 * MINUTE_MS,
@@ -83,6 +84,13 @@ const acknowledgedUpTo = (lastOffset: number) => ({
   stateEpoch: 1,
   startOffset: 0,
   stateBatches: [{ firstOffset: 1, lastOffset, deliveryState: 2, deliveryCount: 1 }],
+});
+
+it('a read is retried while the coordinator has yet to learn of a loss that the leader knows', async () => {
+  const { writer, coordinator } = await start();
+  await coordinator.initialize(busy, 1, 7);
+  await expect(coordinator.read(busy, 2, 2)).rejects.toMatchObject({ error: 'COORDINATOR_LOAD_IN_PROGRESS' });
+  expect(writer.kinds).toBe('S');
 });
 
 it('records older than the oldest snapshot in use are deleted, and the next coordinator still loads the same state', async () => {

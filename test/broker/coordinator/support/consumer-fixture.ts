@@ -25,6 +25,7 @@ export const PARTITION: Omit<PartitionRegistration, 'partition'> = {
   elr: [],
   lastKnownElr: [],
   formerReplicas: [],
+  lossEpoch: -1,
 };
 
 /** Returns a topic ID for tests, derived from the topic name by padding it to 16 bytes. */

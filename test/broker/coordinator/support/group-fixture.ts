@@ -13,6 +13,7 @@ import { DEFAULT_GROUP_COORDINATOR_CONFIG } from './default-configs.ts';
 import { FakePartitionWriter } from './fake-partition-writer.ts';
 import { FakePersister } from './fake-persister.ts';
 
+export const NO_LOSSES = { needsCheck: () => false, check: () => Promise.reject(new Error('no check is needed')) };
 export const GROUP = 'orders-group';
 export const ORDERS_ID = 'b3JkZXJzb3JkZXJzb3JkZQ';
 
@@ -62,6 +63,7 @@ export class GroupFixture {
       random: seededRandom(1),
       config: { ...DEFAULT_GROUP_COORDINATOR_CONFIG, ...config },
       persister: this.persister,
+      lostOffsets: NO_LOSSES,
       numPartitions: () => numPartitions,
       afterQueuedWork: queueMicrotask,
     });

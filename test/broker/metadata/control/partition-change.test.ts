@@ -24,6 +24,7 @@ function registration(fields: Partial<PartitionRegistration> & Pick<PartitionReg
     elr: [],
     lastKnownElr: [],
     formerReplicas: [],
+    lossEpoch: -1,
     directories: fields.replicas.map((id) => `directory-${id}`),
     ...fields,
   };

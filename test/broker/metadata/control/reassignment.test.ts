@@ -78,6 +78,7 @@ describe('cancelling a reassignment', () => {
     elr: [],
     lastKnownElr: [],
     formerReplicas: [],
+    lossEpoch: -1,
   };
 
   it.each([

@@ -28,7 +28,11 @@ class Crashed extends TestCluster {
    * Sends a heartbeat that reports where the broker's log ends, and returns the resulting partition leader. Omit `end`
    * to simulate an Apache Kafka broker, which does not report this.
    */
-  report(brokerId: number, end?: End, { brokerEpoch = 100 + brokerId, epochsBehind = 0 } = {}): number {
+  report(
+    brokerId: number,
+    end?: End,
+    { brokerEpoch = 100 + brokerId, epochsBehind = 0, isDurable = false } = {},
+  ): number {
     const topicId = this.state.topicsByName.get('foo')!.id;
     const leaderEpoch = this.partition('foo').leaderEpoch - epochsBehind;
     const epochs = Object.entries(end?.[2] ?? {}).map(([epoch, startOffset]) => ({
@@ -38,9 +42,18 @@ class Crashed extends TestCluster {
     const fields =
       end &&
       encodeLogEnds([
-        { topicId, partition: 0, leaderEpoch, lastEpoch: end[0], endOffset: end[1], epochs, isDamaged: false },
+        {
+          topicId,
+          partition: 0,
+          leaderEpoch,
+          lastEpoch: end[0],
+          endOffset: end[1],
+          epochs,
+          isDamaged: false,
+          isDurable,
+        },
       ]);
-    const records = this.#recovery.heartbeat(this.state, this.config, {
+    const request = {
       brokerId,
       brokerEpoch,
       currentMetadataOffset: 0,
@@ -49,13 +62,30 @@ class Crashed extends TestCluster {
       offlineLogDirs: [],
       cordonedDirectories: null,
       logEnds: decodeLogEnds(fields),
-    });
+    };
+    this.#recovery.note(request);
+    const records = this.#recovery.heartbeat(this.state, this.config, request);
     this.apply({ records, response: null });
     return this.partition('foo').leader;
   }
 }
 
 describe('unclean recovery', () => {
+  it.each<[string, boolean, number[], End]>([
+    ['the last leader is durable', false, [3], [1, 10]],
+    ['a follower has more than the durable last leader', false, [3], [1, 11]],
+    ['only the followers are durable', true, [1, 2], [1, 10]],
+    ['a follower has a later epoch than the durable last leader', true, [3], [2, 11]],
+  ])('if %s, the election counts as a loss: %s', (_, isLoss, durable, followerEnd) => {
+    const cluster = new Crashed();
+    for (const id of [1, 2, 3]) {
+      cluster.report(id, id === 1 ? followerEnd : [1, 10], { isDurable: durable.includes(id) });
+    }
+    const { leader, leaderEpoch, lossEpoch } = cluster.partition('foo');
+    expect(leader).toBeGreaterThan(0);
+    expect(lossEpoch).toBe(isLoss ? leaderEpoch : -1);
+  });
+
   it.each<[string, number, End, End, End]>([
     ['the longest log', 2, [1, 10], [1, 2 ** 40], [1, 20]],
     ['a later epoch over a longer log', 1, [2, 25, { 2: 20 }], [1, 30], [1, 20]],

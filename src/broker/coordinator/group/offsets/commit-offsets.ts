@@ -1,7 +1,9 @@
 /** Commits offsets for group members and for consumers that use manual assignment. */
 
 import { type ErrorName, KafkaError } from '../../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { LimitUsage } from '../../../../common/metrics/limits.ts';
+import { findPartition } from '../../../metadata/image/image.ts';
 import type { Committer, PartitionCheck } from '../group.ts';
 import { newOffsetCommitValue, type OffsetCommitRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
@@ -55,10 +57,11 @@ function decide(
     // Like Kafka, count UTF-16 code units rather than bytes.
     if (metadata.length > state.config.offsetMetadataMaxBytes) return 'OFFSET_METADATA_TOO_LARGE';
     check?.(topic, topicId, partition);
+    const seenEpoch = leaderEpoch < 0 ? currentEpoch(state, { topic, partition }) : -1;
     const record: OffsetCommitRecord = {
       kind: 'offsetCommit',
       key: { group: groupId, topic, partition },
-      value: newOffsetCommitValue({ offset, leaderEpoch, metadata, topicId, commitTimestamp, ...expiry }),
+      value: newOffsetCommitValue({ offset, leaderEpoch, seenEpoch, metadata, topicId, commitTimestamp, ...expiry }),
     };
     if (state.offsets.get(groupId, topic, partition) === undefined) {
       usage ??= state.usage('offsets');
@@ -69,6 +72,11 @@ function decide(
   });
   state.counts.committedOffsets += records.length;
   return { records, response };
+}
+
+/** The leader epoch that a commit has seen if its client names none. */
+export function currentEpoch(state: GroupState, place: TopicPartition): number {
+  return findPartition(state.image(), place)?.leaderEpoch ?? -1;
 }
 
 /**

@@ -5,7 +5,7 @@ import { ModernGroup } from '../modern/modern-group.ts';
 import type { FetchedOffset, GroupReader, TopicPartitionOfGroup } from '../requests.ts';
 import type { CommittedOffset } from './offset-store.ts';
 
-const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: '' };
+const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: '', seenEpoch: -1 };
 
 /**
  * Returns the group's offsets as of log offset `at`. If `partitions` is null, returns the offsets of all partitions.
@@ -77,6 +77,6 @@ function fetched(
   if (at === LATEST && state.offsets.hasPending(groupId, topic, partition)) {
     return { topic, partition, error: 'UNSTABLE_OFFSET_COMMIT', ...NO_OFFSET };
   }
-  const { offset, leaderEpoch, metadata } = found ?? NO_OFFSET;
-  return { topic, partition, error: 'NONE', offset, leaderEpoch, metadata };
+  const { offset, leaderEpoch, metadata, seenEpoch } = found ?? NO_OFFSET;
+  return { topic, partition, error: 'NONE', offset, leaderEpoch, metadata, seenEpoch };
 }

@@ -2,13 +2,15 @@ import { NO_PRODUCER_ID } from '../../../../../protocol/records/record.ts';
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { type IntegerKey, integerKey } from '../../../../common/collections/safe-keys.ts';
 import { type Offset, type SnapshotRegistry, TimelineMap } from '../../runtime/timeline.ts';
-import type { OffsetCommitRecord } from '../group-records.ts';
+import type { OffsetCommitRecord, OffsetCommitValue } from '../group-records.ts';
 
 /** A group's position in a partition. */
 export interface CommittedOffset {
   readonly offset: number;
   /** The leader epoch that the consumer saw at this position, or −1 if it sent none. */
   readonly leaderEpoch: number;
+  /** The leader epoch in which the offset was valid: the consumer's, or else the coordinator's (see `LostOffsets`). */
+  readonly seenEpoch: number;
   readonly metadata: string;
   readonly commitTimestampMs: number;
   /** When the offset expires; null if the broker's retention period applies. */
@@ -20,6 +22,13 @@ export interface CommittedOffset {
    * order in which their transactions complete.
    */
   readonly recordOffset: Offset;
+}
+
+/** The record value that stores an offset again. */
+export function storedValue(committed: CommittedOffset): OffsetCommitValue {
+  const { offset, leaderEpoch, seenEpoch, metadata, topicId, commitTimestampMs: commitTimestamp } = committed;
+  const expireTimestamp = committed.expireTimestampMs ?? -1;
+  return { offset, leaderEpoch, seenEpoch, metadata, topicId, commitTimestamp, expireTimestamp };
 }
 
 /** The uncommitted offsets of a group in one partition. */
@@ -150,6 +159,7 @@ export class OffsetStore {
     const offset = {
       offset: value.offset,
       leaderEpoch: value.leaderEpoch,
+      seenEpoch: Math.max(value.seenEpoch, value.leaderEpoch),
       metadata: value.metadata,
       commitTimestampMs: value.commitTimestamp,
       expireTimestampMs: value.expireTimestamp < 0 ? null : value.expireTimestamp,

@@ -5,8 +5,9 @@
  */
 import { ConfigResourceType } from '../../../../../protocol/constants.ts';
 import { MIRROR_TOPIC_KEYS } from '../../../../common/config/mirror-keys.ts';
-import { type GroupRecord, newOffsetCommitValue } from '../group-records.ts';
+import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
+import { storedValue } from './offset-store.ts';
 
 const RENEWALS_PER_RETENTION = 10;
 /** Limits one step to 2,000 records, or fewer if they have long group IDs or metadata. */
@@ -68,11 +69,11 @@ function* renewalsOf(
     if (!isInUse(topic)) continue;
     hasTopicInUse = true;
     for (const [partition, committed] of partitions) {
-      const { offset, leaderEpoch, metadata, topicId, commitTimestampMs, expireTimestampMs } = committed;
+      const { commitTimestampMs, expireTimestampMs } = committed;
       if (commitTimestampMs >= dueMs || expireTimestampMs !== null) continue;
       // The later record wins, so a renewal would discard the offset of an open transaction.
       if (state.offsets.hasPending(group, topic, partition)) continue;
-      const value = newOffsetCommitValue({ offset, leaderEpoch, metadata, topicId, commitTimestamp: nowMs });
+      const value = storedValue({ ...committed, commitTimestampMs: nowMs });
       yield { kind: 'offsetCommit', key: { group, topic, partition }, value };
     }
   }
