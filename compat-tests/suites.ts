@@ -604,6 +604,11 @@ const features: Suites = {
 };
 
 const diagnostics: Suites = {
+  lag: {
+    does: "slow consumers in three libraries fall behind; lag agrees with Kafka's tools and reaches a real Prometheus",
+    tier: 'nightly',
+    files: ['diagnostics/findings/lag.test.ts'],
+  },
   findings: {
     does: 'kafkajs, librdkafka and Java make classic mistakes, which Samsa names; their corrected twins cause nothing',
     tier: 'gate',

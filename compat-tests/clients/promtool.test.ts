@@ -1,26 +1,18 @@
 /** `promtool check metrics` on a broker that has served producers, a group and a queue. */
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'vitest';
 import { exec, outputOf, samsaCommand } from '../harness/commands.ts';
 import { post } from '../harness/http.ts';
-import { cache, once, run } from '../harness/install.ts';
+import { unpackDebian } from '../harness/install.ts';
 import { useBroker } from '../harness/suite.ts';
 
 /** Names that come from other exporters are fixed by the dashboards that query them. */
 const BORROWED_NAME =
   /^(kafka|jvm|nodejs|process)_\w+ (metric names should|.* should (not )?have "_(total|count|sum)" suffix|use base unit)/;
 
-// Unpack Debian's package, because installing it would start a service. Before Debian 13, it is part of Prometheus.
-const unpacked = join(cache, 'promtool');
-once('promtool', [], unpacked, () => {
-  rmSync(unpacked, { recursive: true, force: true });
-  mkdirSync(unpacked, { recursive: true });
-  run('sh', ['-c', '(apt-get download promtool || apt-get download prometheus) && dpkg-deb -x *.deb .'], {
-    cwd: unpacked,
-  });
-});
+// Before Debian 13, promtool is part of Prometheus.
+const unpacked = unpackDebian('promtool', 'prometheus');
 
 const broker = await useBroker({ http: true });
 

@@ -3,7 +3,7 @@
  */
 import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { root } from '../../scripts/common/project.mjs';
@@ -100,4 +100,16 @@ export function goBuild(path: string): string {
 export function aptInstall(...packages: string[]): void {
   const script = 'apt-get update && apt-get install --yes --no-install-recommends "$@"';
   run('flock', [join(tmpdir(), 'samsa-apt.lock'), 'sh', '-c', script, 'sh', ...packages]);
+}
+
+/** Unpacks a Debian package into the cache, because installing it would start a service. Returns its root folder. */
+export function unpackDebian(name: string, fallback = name): string {
+  const unpacked = join(cache, name);
+  once(name, [], unpacked, () => {
+    rmSync(unpacked, { recursive: true, force: true });
+    mkdirSync(unpacked, { recursive: true });
+    const script = `(apt-get download ${name} || apt-get download ${fallback}) && dpkg-deb -x *.deb .`;
+    run('sh', ['-c', script], { cwd: unpacked });
+  });
+  return unpacked;
 }

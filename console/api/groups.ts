@@ -19,16 +19,11 @@ export async function listGroups(signal?: AbortSignal, topic?: string): Promise<
 }
 
 export function describeGroup(name: string, signal?: AbortSignal): Promise<GroupDetails> {
-  return get(pathOf(name), { signal });
+  return get(withQuery(pathOf(name), { timeLag: true }), { signal });
 }
 
-/**
- * Fetches the group's offsets including `timeLagMs`. The broker has to read messages from the log to compute that
- * value.
- */
-export async function describeTimeLags(name: string, signal?: AbortSignal): Promise<readonly GroupOffset[]> {
-  const path = pathOf(name);
-  return (await get<GroupDetails>(`${path}${path.includes('?') ? '&' : '?'}timeLag=true`, { signal })).offsets;
+export async function groupHistory(name: string, signal?: AbortSignal) {
+  return (await get<GroupDetails>(withQuery(pathOf(name), { history: true }), { signal })).history ?? [];
 }
 
 /**

@@ -1,4 +1,9 @@
-import type { newTopic, topicDetails, topicList } from '../../src/services/http/open-api/topics.ts';
+import type {
+  topicHistory as historySchema,
+  newTopic,
+  topicDetails,
+  topicList,
+} from '../../src/services/http/open-api/topics.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { type Confirmation, type Planned, planChanged } from './plans.ts';
 import { get, patch, post, remove, withQuery } from './request.ts';
@@ -38,6 +43,10 @@ export async function listUnhealthyTopics(signal?: AbortSignal): Promise<Unhealt
 
 export function describeTopic(name: string, signal?: AbortSignal): Promise<TopicDetails> {
   return get(pathOf(name), { signal });
+}
+
+export async function topicHistory(name: string, signal?: AbortSignal) {
+  return (await get<FromSchema<typeof historySchema>>(`${pathOf(name)}/history`, { signal })).history;
 }
 
 /** Rejects if the topic does not exist, or is not the one with this ID. */

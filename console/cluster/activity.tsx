@@ -1,16 +1,13 @@
 import { useMemo } from 'react';
 import { brokerHistories, type Cluster, type Histories } from '../api/cluster.ts';
 import { useLoaded } from '../app/use-loaded.ts';
-import { bytes, milliseconds, rate, shortCount } from '../format/numbers.ts';
+import { bytes, bytesPerSecond, milliseconds, perSecond } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
 import { withKept } from './kept-histories.ts';
 import { colourOf, Plot, type PlotLook } from './plot.tsx';
 import { type Figure, timelineOf } from './timeline.ts';
 
 const REFRESH_MS = 10_000;
-
-const perSecond = (value: number): string => `${value >= 10_000 ? shortCount(value) : rate(value)}/s`;
-const bytesPerSecond = (value: number): string => `${bytes(value)}/s`;
 
 const PLOTS: readonly (PlotLook & { readonly figure: Figure })[] = [
   { figure: 'messagesIn', title: 'Messages in', format: perSecond, summary: 'sum' },
@@ -74,7 +71,7 @@ export function Activity({ cluster }: { readonly cluster: Cluster }) {
       {failure !== undefined && <Failure failure={failure} />}
       <div className="plots">
         {plots.map(({ look, ...data }) => (
-          <Plot key={`${look.figure} ${ids}`} look={look} brokers={ids} {...data} />
+          <Plot key={`${look.figure} ${ids}`} look={look} lines={ids} {...data} />
         ))}
       </div>
     </section>

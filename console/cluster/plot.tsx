@@ -9,6 +9,7 @@ const SYNC = 'broker';
 /** The minimum span of the time axis. The samples of a newly started broker appear at the right edge of the plot. */
 const MIN_SECONDS = 600;
 const POWERS_OF_TWO = Array.from({ length: 50 }, (_, index) => 2 ** index);
+const WHOLE_STEPS = Array.from({ length: 15 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat();
 const minutes = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit' });
 
 /** The number of `--series-…` variables in tokens.css. */
@@ -17,18 +18,20 @@ const COLOURS = 6;
 export interface PlotLook {
   readonly title: string;
   readonly format: (value: number) => string;
-  /** How values are aggregated across brokers. */
-  readonly summary: 'sum' | 'highest';
+  /** How the values of the lines are aggregated, or else the name of each line. */
+  readonly summary: 'sum' | 'highest' | readonly string[];
   /** Whether the values are byte counts, in which case the axis ticks are powers of two. */
   readonly isBytes?: boolean;
+  /** Whether the axis ticks must be whole numbers. */
+  readonly isWhole?: boolean;
 }
 
 interface PlotProps {
   readonly look: PlotLook;
-  /** The IDs of the brokers to plot. The list must not change while the component is mounted. */
-  readonly brokers: readonly number[];
+  /** The IDs of the lines, which select their colours. The list must not change while the component is mounted. */
+  readonly lines: readonly number[];
   readonly seconds: readonly number[];
-  /** The values to plot, as one array per broker. */
+  /** The values to plot, as one array per line. */
   readonly columns: readonly (number | null)[][];
 }
 
@@ -38,10 +41,10 @@ export function colourOf(broker: number): string {
 }
 
 /**
- * Plots one time series per broker. Also shows the aggregate of all brokers at the cursor position, or at the latest
+ * Plots time series. Also shows their values at the cursor position, or at the latest
  * sample if there is no cursor.
  */
-export function Plot({ look, brokers, seconds, columns }: PlotProps) {
+export function Plot({ look, lines, seconds, columns }: PlotProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(undefined);
   const [at, setAt] = useState<number>();
@@ -53,7 +56,7 @@ export function Plot({ look, brokers, seconds, columns }: PlotProps) {
   // biome-ignore lint/correctness/useExhaustiveDependencies: the canvas must be redrawn when the colour scheme changes
   useEffect(() => {
     const element = place.current!;
-    const options = optionsFor(element, look, brokers, (index) => setAt(index ?? undefined));
+    const options = optionsFor(element, look, lines, (index) => setAt(index ?? undefined));
     const made = new UPlot(options, latest.current, element);
     plot.current = made;
     const watch = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT }));
@@ -67,14 +70,11 @@ export function Plot({ look, brokers, seconds, columns }: PlotProps) {
 
   const index = at ?? seconds.length - 1;
   const when = seconds[index];
-  const values = columns.flatMap((column) => column[index] ?? []);
-  const figure = look.summary === 'sum' ? values.reduce((sum, value) => sum + value, 0) : Math.max(...values);
   return (
     <figure className="plot">
       <figcaption>
         <h3>{look.title}</h3>
-        <strong>{values.length === 0 ? '–' : look.format(figure)}</strong>
-        {values.length > 1 && <span className="muted">{look.summary === 'sum' ? 'total' : 'max'}</span>}
+        <Figures look={look} lines={lines} values={columns.map((column) => column[index] ?? null)} />
         <span className="muted when">
           {at === undefined || when === undefined ? 'now' : clockTime(when * 1000).slice(0, 8)}
         </span>
@@ -84,14 +84,34 @@ export function Plot({ look, brokers, seconds, columns }: PlotProps) {
   );
 }
 
+function Figures({ look, lines, values }: Pick<PlotProps, 'look' | 'lines'> & { readonly values: (number | null)[] }) {
+  const { summary, format } = look;
+  if (typeof summary !== 'string') {
+    return values.map((value, at) => (
+      <span key={summary[at]} className={`series ${colourOf(lines[at]!)}`}>
+        <strong>{value === null ? '–' : format(value)}</strong> <span className="muted">{summary[at]}</span>
+      </span>
+    ));
+  }
+
+  const known = values.filter((value) => value !== null);
+  const figure = summary === 'sum' ? known.reduce((sum, value) => sum + value, 0) : Math.max(...known);
+  return (
+    <>
+      <strong>{known.length === 0 ? '–' : format(figure)}</strong>
+      {known.length > 1 && <span className="muted">{summary === 'sum' ? 'total' : 'max'}</span>}
+    </>
+  );
+}
+
 function rangeOf(first: number | undefined, last = Date.now() / 1000): [number, number] {
   return [Math.min(first ?? last, last - MIN_SECONDS), last];
 }
 
 function optionsFor(
   element: HTMLElement,
-  { format, isBytes }: PlotLook,
-  brokers: readonly number[],
+  { format, isBytes, isWhole }: PlotLook,
+  lines: readonly number[],
   onPointer: (index: number | null | undefined) => void,
 ): UPlot.Options {
   const style = getComputedStyle(element);
@@ -127,14 +147,15 @@ function optionsFor(
         space: 32,
         values: (_, ticks) => ticks.map(format),
         ...(isBytes ? { incrs: POWERS_OF_TWO } : {}),
+        ...(isWhole ? { incrs: WHOLE_STEPS } : {}),
       },
     ],
     series: [
       {},
-      ...brokers.map((id) => ({
+      ...lines.map((id) => ({
         stroke: colour(`--${colourOf(id)}`),
         // Fill the area only if there is a single series, since several filled areas would hide each other.
-        ...(brokers.length === 1 ? { fill: colour('--series-area') } : {}),
+        ...(lines.length === 1 ? { fill: colour('--series-area') } : {}),
         width: 1.5,
         points: { show: ({ data: [seconds] }: UPlot) => seconds.length === 1 },
       })),

@@ -29,6 +29,7 @@ export const TITLES: Readonly<Record<ApplicationFinding['code'], string>> = {
   'idle-consumers': 'Some consumers are idle',
   'producer-per-record': 'A new producer for every record',
   'short-lived-producers': 'Many short-lived producers',
+  'falling-behind': 'Falling behind',
   'commit-per-record': 'A commit for every record',
   'already-consumed': 'The group has already consumed all records',
 };

@@ -34,6 +34,14 @@ export function rate(value: number): string {
   return value === 0 || value >= 10 ? count(value) : value.toFixed(1);
 }
 
+export function perSecond(value: number): string {
+  return `${value >= 10_000 ? shortCount(value) : rate(value)}/s`;
+}
+
+export function bytesPerSecond(value: number): string {
+  return `${bytes(value)}/s`;
+}
+
 /** Formats a latency: `0.4 ms`, `12 ms`, `1.5 s`. */
 export function milliseconds(value: number): string {
   if (value >= 1000) return `${(value / 1000).toFixed(1)} s`;

@@ -4,9 +4,10 @@ import { href } from '../app/navigation.ts';
 import { FindingsMark } from '../findings/application-findings.tsx';
 import { count } from '../format/numbers.ts';
 import type { Column } from '../parts/data-table.tsx';
+import { Rate } from '../parts/rate.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { GroupState } from './group-state.tsx';
-import { type LaggingGroup, LagTrend } from './lag.tsx';
+import { LagTrend } from './lag.tsx';
 
 /** @param page the console page that the group names link to */
 export function nameColumn(title: string, page: 'groups' | 'queues'): Column<Group> {
@@ -25,7 +26,17 @@ export function nameColumn(title: string, page: 'groups' | 'queues'): Column<Gro
   };
 }
 
-export function progressColumns(lagTitle: string): Column<LaggingGroup>[] {
+export const rateColumns = (['inPerSecond', 'outPerSecond'] as const).map(
+  (name): Column<Pick<Group, typeof name>> => ({
+    title: name === 'inPerSecond' ? 'In/s' : 'Out/s',
+    isNumber: true,
+    isMinor: true,
+    by: (row) => row[name],
+    cell: (row) => <Rate perSecond={row[name]} />,
+  }),
+);
+
+export function progressColumns(lagTitle: string): Column<Group>[] {
   return [
     {
       title: 'State',
@@ -40,6 +51,7 @@ export function progressColumns(lagTitle: string): Column<LaggingGroup>[] {
       cell: ({ members }) => (members === null ? '–' : count(members)),
     },
     { title: lagTitle, isNumber: true, by: ({ lag }) => lag, cell: ({ lag }) => (lag === null ? '–' : count(lag)) },
-    { title: 'Trend', by: ({ time }) => time?.ms ?? null, cell: (group) => <LagTrend {...group} /> },
+    ...rateColumns,
+    { title: 'Trend', by: ({ timeLagMs }) => timeLagMs, cell: (group) => <LagTrend {...group} /> },
   ];
 }

@@ -1,14 +1,7 @@
 import { useState } from 'react';
-import { partitionName } from '../../protocol/topic-partition.ts';
+import { age } from '../../src/client/groups/outlook.ts';
 import { totalLag } from '../../src/client/groups/total-lag.ts';
-import {
-  deleteGroup,
-  describeGroup,
-  describeTimeLags,
-  type GroupDetails,
-  type GroupOffset,
-  type Member,
-} from '../api/groups.ts';
+import { deleteGroup, describeGroup, type GroupDetails, type GroupOffset, type Member } from '../api/groups.ts';
 import type { UnhealthyTopics } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { go, href } from '../app/navigation.ts';
@@ -20,13 +13,14 @@ import { count, counted } from '../format/numbers.ts';
 import { OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
+import { LastHour } from '../parts/last-hour.tsx';
 import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { QueuePage } from '../queues/queue-page.tsx';
+import { rateColumns } from './group-columns.tsx';
 import { GroupState } from './group-state.tsx';
-import { LagTrend, sampleLag, TIME_REFRESH_MS } from './lag.tsx';
-import { age, timeLagOf } from './lag-trend.ts';
+import { LagTrend } from './lag.tsx';
 import { MembersTable } from './members-table.tsx';
 import { ResetOffsets } from './reset-offsets.tsx';
 
@@ -36,20 +30,12 @@ interface GroupPageProps {
   readonly name: string;
 }
 
-async function loadGroup(name: string, signal: AbortSignal) {
-  const group = await describeGroup(name, signal);
-  const lag = totalLag(group.offsets);
-  return { ...group, lag, samples: sampleLag(name, lag) };
-}
-
 export function GroupPage({ name }: GroupPageProps) {
-  const { data: group, failure, reload } = useLoaded(`group ${name}`, (signal) => loadGroup(name, signal), REFRESH_MS);
-  const timed = useLoaded(`time lags of ${name}`, (signal) => describeTimeLags(name, signal), TIME_REFRESH_MS);
-  const times = new Map(timed.data?.map((each) => [partitionName(each), each.timeLagMs]));
-  const reloadAll = (): void => {
-    reload();
-    timed.reload();
-  };
+  const {
+    data: group,
+    failure,
+    reload,
+  } = useLoaded(`group ${name}`, (signal) => describeGroup(name, signal), REFRESH_MS);
   const [dialog, setDialog] = useState<'reset' | 'delete'>();
   const unhealthy = useUnhealthyTopics();
   const findings = useFindings({ group: name }, { withOrdinary: true });
@@ -80,15 +66,16 @@ export function GroupPage({ name }: GroupPageProps) {
       </div>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
       <ApplicationFindings findings={findings} />
-      {group !== undefined && group.offsets.length > 0 && group.lag !== null && (
+      {group !== undefined && group.offsets.length > 0 && (
         <section className="lag-summary" aria-label="Consumer lag">
-          <LagTrend group={name} lag={group.lag} samples={group.samples} time={timed.data && timeLagOf(timed.data)} />
+          <LagTrend {...group} />
+          <LastHour of="group" name={name} />
         </section>
       )}
       {group !== undefined && (
         <DataTable
           label="Offsets"
-          columns={columnsWith(group.members, unhealthy, times)}
+          columns={columnsWith(group.members, unhealthy)}
           rows={group.offsets}
           keyOf={({ topic, partition }) => `${topic} ${partition}`}
           empty="This group has not committed an offset."
@@ -106,7 +93,7 @@ export function GroupPage({ name }: GroupPageProps) {
           members={group.members.length}
           offsets={group.offsets}
           onClose={close}
-          onDone={reloadAll}
+          onDone={reload}
         />
       )}
       {dialog === 'delete' && (
@@ -144,13 +131,9 @@ function factsOf({ type, assignor, members, offsets }: GroupDetails): string {
   return facts.join(', ');
 }
 
-function columnsWith(
-  members: readonly Member[],
-  unhealthy: UnhealthyTopics | undefined,
-  times: ReadonlyMap<string, number | null | undefined>,
-): Column<GroupOffset>[] {
+function columnsWith(members: readonly Member[], unhealthy: UnhealthyTopics | undefined): Column<GroupOffset>[] {
   const byId = new Map(members.map((member) => [member.member, member]));
-  const timeOf = (row: GroupOffset): number | null => (row.lag && times.get(partitionName(row))) || null;
+  const timeOf = (row: GroupOffset): number | null => row.timeLagMs || null;
   return [
     {
       title: 'Topic',
@@ -169,6 +152,7 @@ function columnsWith(
     { title: 'Latest', isNumber: true, isMinor: true, cell: ({ latest }) => (latest === null ? '–' : count(latest)) },
     { title: 'Lag', isNumber: true, by: ({ lag }) => lag, cell: ({ lag }) => (lag === null ? '–' : count(lag)) },
     { title: 'Behind', isNumber: true, by: timeOf, cell: (row) => (timeOf(row) === null ? '–' : age(timeOf(row)!)) },
+    ...rateColumns,
     {
       title: 'Read by',
       isWide: true,

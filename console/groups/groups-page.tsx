@@ -1,10 +1,11 @@
+import type { Group } from '../api/groups.ts';
 import { PageTitle } from '../app/page-title.tsx';
 import { counted } from '../format/numbers.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Filter, useFilter } from '../parts/filter.tsx';
 import { nameColumn, progressColumns } from './group-columns.tsx';
-import { type LaggingGroup, useGroups } from './lag.tsx';
+import { useGroups } from './lag.tsx';
 
 export function GroupsPage() {
   const { data: groups, failure, reload } = useGroups();
@@ -37,7 +38,7 @@ export function GroupsPage() {
   );
 }
 
-const columns: Column<LaggingGroup>[] = [
+const columns: Column<Group>[] = [
   nameColumn('Name', 'groups'),
   { title: 'Type', isMinor: true, by: ({ type }) => type, cell: ({ type }) => type },
   ...progressColumns('Lag'),

@@ -9,6 +9,7 @@ import { counted } from '../format/numbers.ts';
 import { duration } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
+import { LastHour } from '../parts/last-hour.tsx';
 import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { Count, estimate, MessageLink } from './cells.tsx';
@@ -72,6 +73,12 @@ export function QueuePage({ name }: { readonly name: string }) {
             </section>
           )}
           <DeadLetters queue={queue} onChange={reload} />
+          {queue.partitions.length > 0 && (
+            <section className="part">
+              <h2>The last hour</h2>
+              <LastHour of="group" name={name} />
+            </section>
+          )}
           <div className="side-by-side">
             <section className="part">
               <h2>Workers</h2>

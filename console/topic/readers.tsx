@@ -1,5 +1,6 @@
+import type { Group } from '../api/groups.ts';
 import { nameColumn, progressColumns } from '../groups/group-columns.tsx';
-import { type LaggingGroup, useGroups } from '../groups/lag.tsx';
+import { useGroups } from '../groups/lag.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 
@@ -26,4 +27,4 @@ export function Readers({ topic }: ReadersProps) {
   );
 }
 
-const columns: Column<LaggingGroup>[] = [nameColumn('Group', 'groups'), ...progressColumns('Topic lag')];
+const columns: Column<Group>[] = [nameColumn('Group', 'groups'), ...progressColumns('Topic lag')];

@@ -14,6 +14,7 @@ import { ApplicationFindings, useFindings } from '../findings/application-findin
 import { count, counted } from '../format/numbers.ts';
 import { OpenButton } from '../parts/danger.tsx';
 import { Failure } from '../parts/failure.tsx';
+import { LastHour } from '../parts/last-hour.tsx';
 import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { TopicMark } from '../parts/topic-mark.tsx';
 import { QueueTopicWarning } from '../queues/topic-warning.tsx';
@@ -99,6 +100,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
       <Tabs value={tab} onChange={openTab} keepMounted={false} {...(isGone && { display: 'none' })}>
         <Tabs.List>
           <Tabs.Tab value="messages">Messages</Tabs.Tab>
+          <Tabs.Tab value="traffic">Traffic</Tabs.Tab>
           <Tabs.Tab value="groups">Groups</Tabs.Tab>
           <Tabs.Tab value="partitions">Partitions</Tabs.Tab>
           <Tabs.Tab value="schemas">Schemas</Tabs.Tab>
@@ -106,6 +108,9 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
         </Tabs.List>
         <Tabs.Panel value="messages">
           <Messages topic={name} details={topic} sent={sent} onSendAgain={sendAgain} />
+        </Tabs.Panel>
+        <Tabs.Panel value="traffic">
+          <LastHour of="topic" name={name} />
         </Tabs.Panel>
         <Tabs.Panel value="groups">
           <Readers topic={name} />

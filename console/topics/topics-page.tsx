@@ -7,20 +7,19 @@ import { adjust, href, usePlace } from '../app/navigation.ts';
 import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { FindingsMark } from '../findings/application-findings.tsx';
-import { bytes, count, counted, rate } from '../format/numbers.ts';
+import { bytes, count, counted } from '../format/numbers.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Filter, useFilter } from '../parts/filter.tsx';
+import { Rate } from '../parts/rate.tsx';
 import { TopicMark } from '../parts/topic-mark.tsx';
 import { CreateTopic } from './create-topic.tsx';
 import { FirstMessage } from './first-message.tsx';
-import { useRates } from './use-rates.ts';
 
 const REFRESH_MS = 3000;
 
 export function TopicsPage() {
   const { data: topics, failure, reload } = useLoaded('topics', listTopics, REFRESH_MS, { isCached: true });
-  const rates = useRates(topics);
   const { query } = usePlace();
   const [isCreating, setIsCreating] = useState(false);
   const matches = useFilter();
@@ -54,7 +53,7 @@ export function TopicsPage() {
           </div>
           <DataTable
             label="Topics"
-            columns={columnsWith(rates)}
+            columns={columns}
             rows={shown}
             keyOf={({ name }) => name}
             empty="No matching topics."
@@ -69,54 +68,46 @@ export function TopicsPage() {
   );
 }
 
-function columnsWith(rates: ReadonlyMap<string, number>): Column<Topic>[] {
-  return [
-    {
-      title: 'Name',
-      isWide: true,
-      by: ({ name }) => name,
-      cell: (topic) => (
-        <>
-          <a className="row-link" href={href(['topics', topic.name])}>
-            {topic.name}
-          </a>
-          <TopicMark topic={topic} />
-          <FindingsMark topic={topic.name} />
-        </>
-      ),
-    },
-    {
-      title: 'Partitions',
-      isNumber: true,
-      isMinor: true,
-      by: ({ partitions }) => partitions,
-      cell: ({ partitions }) => count(partitions),
-    },
-    {
-      title: 'Offsets',
-      isNumber: true,
-      by: ({ offsets }) => offsets,
-      cell: ({ offsets }) => (offsets === null ? '–' : count(offsets)),
-    },
-    {
-      title: 'Size',
-      isNumber: true,
-      isMinor: true,
-      by: ({ bytes: size }) => size,
-      cell: ({ bytes: size }) => (size === null ? '–' : bytes(size)),
-    },
-    {
-      title: 'Offsets/s',
-      isNumber: true,
-      isMinor: true,
-      by: ({ name }) => rates.get(name) ?? null,
-      cell: ({ name }) => rateCell(rates.get(name)),
-    },
-  ];
-}
-
-/** Dims idle topics so that active ones stand out. */
-function rateCell(perSecond: number | undefined) {
-  if (perSecond === undefined) return <span className="muted">–</span>;
-  return perSecond === 0 ? <span className="muted">0</span> : rate(perSecond);
-}
+const columns: Column<Topic>[] = [
+  {
+    title: 'Name',
+    isWide: true,
+    by: ({ name }) => name,
+    cell: (topic) => (
+      <>
+        <a className="row-link" href={href(['topics', topic.name])}>
+          {topic.name}
+        </a>
+        <TopicMark topic={topic} />
+        <FindingsMark topic={topic.name} />
+      </>
+    ),
+  },
+  {
+    title: 'Partitions',
+    isNumber: true,
+    isMinor: true,
+    by: ({ partitions }) => partitions,
+    cell: ({ partitions }) => count(partitions),
+  },
+  {
+    title: 'Offsets',
+    isNumber: true,
+    by: ({ offsets }) => offsets,
+    cell: ({ offsets }) => (offsets === null ? '–' : count(offsets)),
+  },
+  {
+    title: 'Size',
+    isNumber: true,
+    isMinor: true,
+    by: ({ bytes: size }) => size,
+    cell: ({ bytes: size }) => (size === null ? '–' : bytes(size)),
+  },
+  {
+    title: 'Messages/s',
+    isNumber: true,
+    isMinor: true,
+    by: ({ messagesPerSecond }) => messagesPerSecond,
+    cell: ({ messagesPerSecond }) => <Rate perSecond={messagesPerSecond} />,
+  },
+];

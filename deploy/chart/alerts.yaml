@@ -100,7 +100,7 @@ groups:
           summary: '{{ $labels.instance }} is saturated. Add brokers and rebalance.'
           runbook_url: docs/guides/operating/cluster.md#balance
       - alert: SamsaLimitNear
-        expr: samsa_limit_used{job="samsa",limit!~".*-memory|fetch-sessions"} / samsa_limit_max{job="samsa"} > 0.8 or samsa_limit_used{job="samsa",limit="heap"} / samsa_limit_max{job="samsa"} > 0.7
+        expr: samsa_limit_used{job="samsa",limit!~".*-memory|fetch-sessions|lag-.*|topic-histories"} / samsa_limit_max{job="samsa"} > 0.8 or samsa_limit_used{job="samsa",limit="heap"} / samsa_limit_max{job="samsa"} > 0.7
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -115,6 +115,17 @@ groups:
         annotations:
           summary: An open transaction blocks read_committed consumers.
           runbook_url: docs/guides/operating/monitoring.md#alerts
+      # A replay of old records is far behind too, but its age shrinks. A group without members for an hour may be obsolete.
+      - alert: SamsaConsumerBehind
+        expr: >-
+          max by (job, consumergroup, topic) (kafka_consumergroup_lag_seconds{job="samsa"}) > 900
+          and max by (job, consumergroup, topic) (delta(kafka_consumergroup_lag_seconds{job="samsa"}[10m])) > 0
+          and on (job, consumergroup) max_over_time(kafka_consumergroup_members{job="samsa"}[1h]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Group {{ $labels.consumergroup }} is more than 15 minutes behind in {{ $labels.topic }}, and is not catching up.
+          runbook_url: docs/guides/operating/monitoring.md#check-consumer-lag
       - alert: SamsaDeadLettersBlocked
         expr: samsa_share_blocked_dead_letter_partitions{job="samsa"} > 0
         for: 5m

@@ -9,6 +9,7 @@ export const FINDING_CODES = [
   'open-transaction',
   'stalled-consumer',
   'slow-batch',
+  'falling-behind',
   'missing-codec',
   'slow-handler',
   'rebalance-loop',

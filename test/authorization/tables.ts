@@ -8,12 +8,13 @@ export const DENIED_APIS = {
   TOPIC_AUTHORIZATION_FAILED: `
     Produce Fetch ListOffsets Metadata CreateTopics DeleteTopics DeleteRecords OffsetForLeaderEpoch DescribeConfigs
     AlterConfigs CreatePartitions IncrementalAlterConfigs DescribeProducers DescribeTopicPartitions
-    DescribeDelayedMessages`,
+    DescribeDelayedMessages DescribeTraffic`,
   GROUP_AUTHORIZATION_FAILED: `
     OffsetCommit OffsetFetch FindCoordinator JoinGroup Heartbeat LeaveGroup SyncGroup DescribeGroups DeleteGroups
     OffsetDelete ConsumerGroupHeartbeat ConsumerGroupDescribe ShareGroupHeartbeat ShareGroupDescribe ShareFetch
     ShareAcknowledge StreamsGroupHeartbeat StreamsGroupDescribe DescribeShareGroupOffsets AlterShareGroupOffsets
-    DeleteShareGroupOffsets StreamsGroupTopologyDescriptionUpdate`,
+    DeleteShareGroupOffsets StreamsGroupTopologyDescriptionUpdate
+    DescribeLag`,
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: `
     InitProducerId AddOffsetsToTxn EndTxn TxnOffsetCommit DescribeTransactions`,
   CLUSTER_AUTHORIZATION_FAILED: `
@@ -24,7 +25,7 @@ export const DENIED_APIS = {
     AllocateProducerIds ControllerRegistration AssignReplicasToDirs ListConfigResources AddRaftVoter RemoveRaftVoter
     UpdateRaftVoter InitializeShareGroupState ReadShareGroupState WriteShareGroupState DeleteShareGroupState
     ReadShareGroupStateSummary UnregisterController
-    DescribeBrokerStatus AcceptLoss DescribeClients ReadTrace ReadEvidence`,
+    DescribeBrokerStatus AcceptLoss DescribeClients ReadTrace ReadEvidence FindNextRecords`,
 };
 
 /** The APIs that need no ACL in Apache Kafka. They return only the user's own data, or what ACLs let it describe. */
@@ -107,6 +108,7 @@ export const ROUTES = {
     'GET /consume': 'Metadata Fetch',
     'POST /topics': 'CreateTopics',
     'GET /topics/:name': 'Metadata',
+    'GET /topics/:name/history': 'Metadata',
     'DELETE /topics/:name': 'DeleteTopics',
     'GET /groups/:group': 'DescribeGroups',
     'POST /groups/:group/offsets': 'Metadata DescribeGroups OffsetCommit',

@@ -62,6 +62,7 @@ const topLevelRules: ImportRules = {
   // The folders above the handlers may act as clients of their own cluster.
   'broker/ports.ts': [...shared, 'broker'],
   'broker/peers': [...shared, 'client', 'broker'],
+  'broker/lag': [...shared, 'client', 'broker'],
   'broker/dispatch': [...shared, 'client', 'broker'],
   'broker/health': [...shared, 'admin', 'broker'],
   'broker/diagnostics': [...shared, 'client', 'admin', 'broker'],
@@ -124,8 +125,9 @@ const folderRules: ImportRules = {
   ],
   'broker/peers': clusterClient,
   'broker/dispatch': clusterClient,
+  'broker/lag': clusterClient,
   'broker/health': [...withMetadata, 'broker/raft', 'broker/replication', 'broker/tier', 'admin/health'],
-  'broker/diagnostics': [...clusterClient, 'broker/dispatch'],
+  'broker/diagnostics': [...clusterClient, 'broker/dispatch', 'broker/lag'],
   // Detectors are pure functions of their evidence.
   'broker/diagnostics/detectors': [
     'protocol',
@@ -139,7 +141,7 @@ const folderRules: ImportRules = {
   'broker/metrics': [
     ...shared,
     ...withHandlers,
-    ...['network', 'tier', 'peers', 'dispatch', 'health', 'mirroring'].map((name) => `broker/${name}`),
+    ...['network', 'tier', 'peers', 'dispatch', 'health', 'lag', 'mirroring'].map((name) => `broker/${name}`),
   ],
   'broker/node': [...shared, 'client', 'admin', 'broker'],
 
@@ -241,7 +243,6 @@ const fetchers = [
   // One fetch per request, poll or page.
   'broker/diagnostics/collectors/schemas.ts',
   'client/groups/group-consumer.ts',
-  'client/groups/time-lag.ts',
   'client/local/local-client.ts',
   'client/consume/partition-reader.ts',
   'client/schemas/schemas-topic.ts',

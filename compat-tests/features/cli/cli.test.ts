@@ -153,7 +153,10 @@ async function script(address: string): Promise<Results> {
   responses['consume the last two'] = (await json('consume', 'orders', '-e', '-o', '-2')).length;
 
   await json('consume', 'orders', '-G', 'billing', '-e');
-  responses['group describe'] = await json('group', 'describe', 'billing');
+  responses['group describe'] = JSON.stringify(await json('group', 'describe', 'billing'), (key, value) =>
+    // Only Samsa's coordinators know ages and rates.
+    /^(ageMs|outlook|\w+PerSecond)$/.test(key) ? undefined : value,
+  );
   responses['group reset'] = await json('group', 'reset', 'billing', '--to', '5');
   responses['group list'] = await json('group', 'list');
   responses['group describe for an unknown group'] = await failure('group', 'describe', 'nobody');

@@ -167,15 +167,12 @@ fullTest('a schema is checked before it is registered, and its versions can be c
 );
 
 fullTest('lag is shown in time and as a trend', async () => {
-  const write = () => post(`${empty.url}/produce`, { topic: 'late', value: 'x', timestamp: Date.now() - 14_500_000 });
-  await write();
+  await post(`${empty.url}/produce`, { topic: 'late', value: 'x', timestamp: Date.now() - 14_500_000 });
   await post(`${empty.url}/groups/sleeper/offsets`, { topic: 'late', to: 'earliest' });
   await onPage(`${empty.url}/#/groups/sleeper`, async (page) => {
-    // Produce another message each time the page polls the group.
-    await page.route('**/groups/sleeper', (route) => write().then(() => route.continue()));
-    await page.getByText('4 hours behind, growing').waitFor({ timeout: 40_000 });
-    await page.unrouteAll({ behavior: 'wait' });
-    await seriousOn(page, 'growing lag');
+    await page.getByText('4 hours behind, no recent commits').waitFor({ timeout: 40_000 });
+    await page.locator('.plot', { hasText: 'Lag' }).getByText('1', { exact: true }).waitFor();
+    await seriousOn(page, 'a stopped group');
     await page.goto(`${empty.url}/#/groups`);
     await page.getByRole('row', { name: /^sleeper .* 4 hours behind/ }).waitFor();
   });

@@ -13,6 +13,7 @@ import { aptInstall, run } from '../../harness/install.ts';
 import { fill, largeTopic } from './data.ts';
 import { startQueue } from './queue.ts';
 import { registerSchemas, subject } from './schemas.ts';
+import { startSlowGroup } from './slow-group.ts';
 
 const folder = join(root, 'docs', 'guides', 'developing', 'console');
 
@@ -58,6 +59,15 @@ try {
   await page.getByRole('table', { name: 'Dead letters' }).waitFor();
   await page.screenshot({ path: join(folder, 'queue.png') });
   await stopWorkers();
+
+  const slow = await startSlowGroup();
+  await page.setViewportSize({ width: 1280, height: 730 });
+  await page.goto(`${slow.url}/#/groups/billing`);
+  await page.getByText('falling-behind').waitFor();
+  await page.locator('canvas').last().waitFor();
+  await page.screenshot({ path: join(folder, 'group.png') });
+  await page.goto('about:blank');
+  await slow.close();
 } finally {
   await browser.close();
   await broker.close();

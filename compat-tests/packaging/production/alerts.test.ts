@@ -35,6 +35,9 @@ const CASES: Case[] = [
     { samsa_certificate_expiration_timestamp_seconds: 15 * DAY, samsa_coordinator_longest_transaction_seconds: 900 },
   ],
   [[], { samsa_share_blocked_dead_letter_partitions: 0, nodejs_eventloop_lag_p99_seconds: 0.05 }],
+  [[], { kafka_consumergroup_lag_seconds: '9000-15x80', kafka_consumergroup_members: 1 }],
+  [[], { kafka_consumergroup_lag_seconds: '9000+15x80', kafka_consumergroup_members: 0 }],
+  [[], { kafka_consumergroup_lag_seconds: '0+10x80', kafka_consumergroup_members: 1 }],
   [['ClusterDown'], { up: '1x73 0x9' }],
   // In Kubernetes, the targets disappear with the pods.
   [['ClusterDown'], { up: '1x73 stale' }],
@@ -57,6 +60,7 @@ const CASES: Case[] = [
   [['LimitNear'], { samsa_limit_used: 81, samsa_limit_max: 100 }],
   [['TransactionStuck'], { samsa_coordinator_longest_transaction_seconds: 1300 }],
   [['TransactionStuck'], { [`${REPLICAS}_partitionswithlatetransactionscount`]: 1 }],
+  [['ConsumerBehind'], { kafka_consumergroup_lag_seconds: '900+5x80', kafka_consumergroup_members: 1 }],
   [['DeadLettersBlocked'], { samsa_share_blocked_dead_letter_partitions: 1 }],
   [['BackupOld'], { samsa_backup_age_seconds: 3 * DAY }],
   [['CertificateExpiring'], { samsa_certificate_expiration_timestamp_seconds: 13 * DAY }],

@@ -13,6 +13,9 @@ const API_KEYS = {
   DescribeClients: FIRST_API_KEY + 4,
   ReadTrace: FIRST_API_KEY + 5,
   ReadEvidence: FIRST_API_KEY + 6,
+  DescribeLag: FIRST_API_KEY + 7,
+  DescribeTraffic: FIRST_API_KEY + 8,
+  FindNextRecords: FIRST_API_KEY + 9,
 } as const;
 
 export function isSamsaApi({ apiKey = -1 }: Pick<Message, 'apiKey'>): boolean {

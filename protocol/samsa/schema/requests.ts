@@ -4,6 +4,9 @@ import { DESCRIBE_BROKER_STATUS } from './describe-broker-status.ts';
 import { DESCRIBE_CLIENTS } from './describe-clients.ts';
 import { DESCRIBE_DELAYED_MESSAGES } from './describe-delayed-messages.ts';
 import { DESCRIBE_FINDINGS } from './describe-findings.ts';
+import { DESCRIBE_LAG } from './describe-lag.ts';
+import { DESCRIBE_TRAFFIC } from './describe-traffic.ts';
+import { FIND_NEXT_RECORDS } from './find-next-records.ts';
 import { READ_EVIDENCE } from './read-evidence.ts';
 import { READ_TRACE } from './read-trace.ts';
 
@@ -16,4 +19,7 @@ export const samsaApis: readonly Api[] = [
   DESCRIBE_CLIENTS,
   READ_TRACE,
   READ_EVIDENCE,
+  DESCRIBE_LAG,
+  DESCRIBE_TRAFFIC,
+  FIND_NEXT_RECORDS,
 ].map(([request, response]) => ({ request, response }));

@@ -5,6 +5,8 @@ import type { ApplicationFinding, ConnectedClient, TracePage } from '../../../pr
 import { isOrdinary } from '../../../protocol/samsa/finding-codes.ts';
 import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-clients.ts';
 import { DESCRIBE_FINDINGS } from '../../../protocol/samsa/schema/describe-findings.ts';
+import { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.ts';
+import { DESCRIBE_TRAFFIC } from '../../../protocol/samsa/schema/describe-traffic.ts';
 import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
 import { type BrokerTraceFilter, READ_TRACE } from '../../../protocol/samsa/schema/read-trace.ts';
 import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
@@ -50,7 +52,9 @@ const QUERY_AGE_MS = 1000;
 const METRICS_AGE_MS = 15_000;
 /** Envelopes come from brokers, and reading the diagnostics must not change them. */
 const UNOBSERVED = new Set<Message>(
-  [ENVELOPE, DESCRIBE_FINDINGS, DESCRIBE_CLIENTS, READ_TRACE, READ_EVIDENCE].map(([request]) => request),
+  [ENVELOPE, DESCRIBE_FINDINGS, DESCRIBE_CLIENTS, DESCRIBE_LAG, DESCRIBE_TRAFFIC, READ_TRACE, READ_EVIDENCE].map(
+    ([request]) => request,
+  ),
 );
 /** The in-process clients of the embedded API and of `--init`. */
 const OWN_CLIENT_IDS: ReadonlySet<string> = new Set(['samsa-embedded', 'samsa-init']);

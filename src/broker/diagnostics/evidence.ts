@@ -249,6 +249,19 @@ export interface DeletedJobs extends TopicPartition {
   readonly count: number;
 }
 
+/** A topic in which a group commits, but its lag has risen for minutes. */
+export interface RisingLag {
+  readonly groupId: string;
+  readonly isShare: boolean;
+  readonly members: number;
+  readonly topic: string;
+  /** By partition. */
+  readonly lags: readonly number[];
+  readonly forMs: number;
+  readonly inPerSecond: number;
+  readonly outPerSecond: number;
+}
+
 export interface Evidence {
   /** Set only in a test broker that presents a chosen Kafka release. */
   readonly unmetNeeds?: readonly UnmetNeed[] | undefined;
@@ -265,6 +278,7 @@ export interface Evidence {
   /** The clients outside any group that began a topic at its end, with the partitions of that topic. */
   readonly tailing: readonly (TopicReader & { readonly logs: readonly PartitionView[] })[];
   readonly queues: readonly BlockedQueue[];
+  readonly risingLags: readonly RisingLag[];
   readonly deletedJobs: readonly DeletedJobs[];
   readonly failures: readonly Failure[];
   readonly incidents: readonly Incident[];

@@ -89,6 +89,7 @@ export class Gatherer {
         .filter(({ client }) => leaders.isComplete && !leaders.inGroups.has(client.clientId))
         .map((reader) => ({ ...reader, logs: leaders.partitions.filter(({ topic }) => topic === reader.topic) })),
       queues: this.#local.blockedQueues(nowMs),
+      risingLags: this.#ports.lag.rising(),
       deletedJobs: this.#ports.queueRetention.losses(),
       failures: failures.all(nowMs),
       incidents,

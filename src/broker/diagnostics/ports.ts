@@ -4,6 +4,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
+import type { LagMonitor } from '../lag/lag-monitor.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import type { QueueRetention } from '../peers/queues/queue-retention.ts';
@@ -27,6 +28,7 @@ export interface DiagnosticsPorts {
   readonly queueRetention: Pick<QueueRetention, 'losses'>;
   readonly brokerClient: Pick<BrokerClient, 'send'>;
   readonly transactionWatch: Pick<TransactionWatch, 'hangsAt'>;
+  readonly lag: Pick<LagMonitor, 'rising'>;
   /** Opens an anonymous in-process client, which the caller closes. */
   readonly localClient: () => LocalClient;
 }

@@ -35,6 +35,8 @@ export const offsetCommit = handler({
         isCopy: context.brokerClaim?.isMirror === true,
       });
     const topics = await respondToCommits(request.topics, byId, context, broker, commit, errorFor);
+    const isReset = generationId < 0 && topics.some(({ partitions }) => partitions.some(({ errorCode }) => !errorCode));
+    if (isReset) broker.lag.offsetsAltered(groupId);
     return { topics };
   },
 

@@ -44,6 +44,7 @@ export const alterShareGroupOffsets = handler({
     });
 
     const failures = await broker.groups.share.alterOffsets(groupId, startOffsets, context.discardSignal());
+    broker.lag.offsetsAltered(groupId);
     for (const { topicId = '', partitions, rejections } of checked) {
       for (const [at, { partitionIndex: partition, startOffset, states }] of partitions.entries()) {
         if (states.length === 0 || rejections[at] !== undefined || failures.get(topicId)?.has(partition)) continue;

@@ -1,6 +1,8 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { BrokerReports } from '../../../protocol/samsa/broker-reports.ts';
 import type { ApplicationFinding, ConnectedClient, TracePage } from '../../../protocol/samsa/diagnostics.ts';
+import type { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.ts';
+import type { DESCRIBE_TRAFFIC } from '../../../protocol/samsa/schema/describe-traffic.ts';
 import type { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
 import type { BrokerTraceFilter } from '../../../protocol/samsa/schema/read-trace.ts';
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
@@ -241,6 +243,22 @@ export interface BrokerContext extends ControllerContext {
     clients(): readonly ConnectedClient[];
     trace(filter: BrokerTraceFilter): TracePage;
     evidence(topics: readonly string[], clientIds: readonly string[]): Encodable<(typeof READ_EVIDENCE)[1]>;
+  };
+  /** Implemented by `LagMonitor`. */
+  readonly lag: {
+    describe(
+      groupIds: readonly string[],
+      options: { isVisible(topic: string): boolean; readonly withPartitions: boolean; readonly withHistory: boolean },
+    ): Promise<Decoded<(typeof DESCRIBE_LAG)[1]>['groups']>;
+    offsetsAltered(groupId: string): void;
+    readonly traffic: {
+      describe(topic: string | null, isVisible: (topic: string) => boolean): Encodable<(typeof DESCRIBE_TRAFFIC)[1]>;
+    };
+    readonly nextRecords: {
+      find(
+        positions: readonly (TopicPartition & { offset: number })[],
+      ): Promise<{ offset: number; timestamp: number }[]>;
+    };
   };
   readonly producerIds: { next(): Promise<number> };
   /**

@@ -10,8 +10,10 @@ import { gauge, type MetricFamily } from '../../common/metrics/metric-family.ts'
 
 import { clientPushMetrics } from './client-push-metrics.ts';
 import { clusterMetrics, quorumMetrics } from './cluster-metrics.ts';
+import { exporterMetrics } from './exporter-metrics.ts';
 import { findingMetrics } from './finding-metrics.ts';
 import { groupMetrics } from './group-metrics.ts';
+import { lagMetrics } from './lag-metrics.ts';
 import { logMetrics, producerMetrics } from './log-metrics.ts';
 import { mirrorMetrics } from './mirror-metrics.ts';
 import { networkMetrics, quotaMetrics } from './network-metrics.ts';
@@ -72,6 +74,7 @@ export async function brokerMetrics(parts: ObservedParts): Promise<MetricFamily[
     ),
     ...(await purgatoryMetrics(parts)),
     ...(await topicMetrics(parts)),
+    ...exporterMetrics(parts),
     ...(await replicationMetrics(parts)),
     ...logMetrics(parts),
     ...tierMetrics(parts),
@@ -80,6 +83,7 @@ export async function brokerMetrics(parts: ObservedParts): Promise<MetricFamily[
     ...(await producerMetrics(parts)),
     ...(await shareMetrics(parts)),
     ...(await groupMetrics(parts)),
+    ...(await lagMetrics(parts)),
     ...(await transactionMetrics(parts)),
     ...(await shareCoordinatorMetrics(parts)),
     ...schedulerMetrics(parts),

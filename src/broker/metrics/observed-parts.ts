@@ -10,6 +10,7 @@ import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { RequestStats } from '../dispatch/request-stats.ts';
 import type { AuthenticationCounts } from '../dispatch/sasl-listener.ts';
+import type { LagMonitor } from '../lag/lag-monitor.ts';
 import type { DiskStalls } from '../log/directories/disk-stalls.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { ExpiryClock } from '../log/expiry-clock.ts';
@@ -63,6 +64,7 @@ export interface ObservedParts extends ObservedNode {
   readonly scrub: Pick<Scrub, 'scrubbedBytes'>;
   readonly repair: SegmentRepair;
   readonly groups: GroupCoordinator;
+  readonly lag: Pick<LagMonitor, 'measure'>;
   readonly transactions: Pick<TransactionCoordinator, 'summary'>;
   readonly shareStates: Pick<ShareCoordinator, 'summary'>;
   readonly messageScheduler: Pick<MessageScheduler, 'summary' | 'stats'>;

@@ -142,33 +142,24 @@ export async function shareMetrics({
   ];
 }
 
-/**
- * Metrics for the __share_group_state partitions that this broker has loaded. Lag is reported for partitions with a
- * replica on this broker.
- */
+/** Metrics for the __share_group_state partitions that this broker has loaded. */
 export async function shareCoordinatorMetrics({
   shareStates,
   shareWriteTimes,
   metadata,
-  replicas,
-}: Pick<ObservedParts, 'shareStates' | 'shareWriteTimes' | 'metadata' | 'replicas'>): Promise<MetricFamily[]> {
+}: Pick<ObservedParts, 'shareStates' | 'shareWriteTimes' | 'metadata'>): Promise<MetricFamily[]> {
   const shards = await shareStates.summary();
   const pruned = shards.filter(({ logStartOffset }) => logStartOffset > 0);
   const { topicsById } = metadata.image();
 
   const startOffsets: Sample[] = [];
-  const lags: Sample[] = [];
   for (const { key, state } of shards.flatMap(({ states }) => states)) {
-    const { startOffset, deliveryCompleteCount } = state;
+    const { startOffset } = state;
     const topic = topicsById.get(key.topicId)?.name;
     if (topic === undefined || startOffset === UNINITIALIZED) continue;
 
     const labels = { sharegroup: key.groupId, topic, partition: key.partition };
     startOffsets.push({ labels, value: startOffset });
-
-    const log = replicas.find(topic, key.partition)?.log;
-    if (log === undefined || deliveryCompleteCount === UNINITIALIZED) continue;
-    lags.push({ labels, value: Math.max(0, log.highWatermark - startOffset - deliveryCompleteCount) });
   }
 
   return [
@@ -177,7 +168,6 @@ export async function shareCoordinatorMetrics({
       'The share-partition start offset: the group has completed all earlier records',
       startOffsets,
     ),
-    gauge('kafka_sharegroup_lag', 'Records in a partition that a share group has not completed', lags),
     gauge(
       'kafka_server_share_coordinator_metrics_num_partitions',
       'Loaded partitions of __share_group_state',

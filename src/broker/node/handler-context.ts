@@ -149,6 +149,7 @@ export interface BrokerParts extends NodeParts {
   readonly topics: TopicCreation;
   readonly checkListenerConfigs: BrokerContext['checkListenerConfigs'];
   readonly channel: ControllerChannel;
+  readonly lag: BrokerContext['lag'];
   readonly diagnostics: BrokerContext['diagnostics'];
 }
 

@@ -26,6 +26,7 @@ import { connectionLimits } from '../effective-config/component-options.ts';
 import { idempotencyKeysTopic, remoteMetadataTopic } from '../effective-config/coordinator-topics.ts';
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import { unusableConfigFindings } from '../health/unusable-configs.ts';
+import { LagMonitor } from '../lag/lag-monitor.ts';
 import type { Log } from '../log/log.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { ClientMetrics } from '../metrics/client-metrics.ts';
@@ -161,6 +162,9 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   ports.reports.provide('transactions', () => transactionWatch.findings());
   running.add('transaction checks', () => transactionWatch.stop());
 
+  const lag = new LagMonitor({ ...ports, ...shared, ...coordinating, nodeId: config.nodeId, image, logger });
+  running.add('lag sampling', () => lag.stop());
+
   ports.reports.provide('dataSafety', () => [...storage.logFindings(), ...queueRetention.findings()]);
 
   return {
@@ -184,6 +188,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     scrub,
     losses,
     transactionWatch,
+    lag,
     authorizer: node.authorizer(image),
     checkListenerConfigs: (changes: ListenerConfigChanges) =>
       reconfigurables.validateReconfiguration(view.settingsAfter(changes)),
@@ -355,6 +360,7 @@ function startServing({ clientDispatcher }: OpenNode, parts: Parts, apis: NodeAp
   parts.tier?.start();
   parts.scrub.start();
   parts.transactionWatch.start();
+  parts.lag.start();
   clientDispatcher.start(apis.serve);
   parts.ownDispatcher.start(apis.serveBroker);
   parts.queueRetention.start(parts.queueSources);

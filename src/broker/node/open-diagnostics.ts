@@ -8,13 +8,13 @@ import type { OpenNode } from './open-node.ts';
 
 type Parts = Pick<
   DiagnosticsPorts,
-  'authorizer' | 'replicas' | 'groups' | 'shares' | 'queueRetention' | 'brokerClient' | 'transactionWatch'
+  'authorizer' | 'replicas' | 'groups' | 'shares' | 'queueRetention' | 'brokerClient' | 'transactionWatch' | 'lag'
 >;
 
 /** @param localClient is not called before the broker serves requests */
 export function openDiagnostics(
   { ports, parts: { metadata }, sockets }: OpenNode,
-  { authorizer, replicas, groups, shares, queueRetention, brokerClient, transactionWatch }: Parts,
+  { authorizer, replicas, groups, shares, queueRetention, brokerClient, transactionWatch, lag }: Parts,
   localClient: (options: LocalClientOptions) => LocalClient,
   tests: TestDiagnostics | undefined,
   running: RunningParts,
@@ -34,6 +34,7 @@ export function openDiagnostics(
       queueRetention,
       brokerClient,
       transactionWatch,
+      lag,
       // Injected faults spare this client ID.
       localClient: () => localClient({ clientId: brokerClientId(config.nodeId, 'diagnostics') }),
     },

@@ -133,8 +133,9 @@ function addGroupCommands(program: Command, run: Run): void {
     .action(run((actions) => actions.listGroups));
 
   withClientOptions(group.command('describe'))
-    .description('show group offsets, lag and members')
+    .description('show whether a group keeps up, with its offsets, rates and members')
     .argument('<group...>')
+    .option('-w, --watch', 'refresh every two seconds')
     .action(run((actions) => actions.describeGroups));
 
   withClientOptions(group.command('reset'))

@@ -7,16 +7,15 @@ import { shareOffsetsOfGroups } from '../share/share-offsets.ts';
 import { type CommittedOffset, offsetsOfGroups } from './committed-offsets.ts';
 import { describeGroups, type Member } from './descriptions.ts';
 import { consumerLags, type ListedGroup, listGroupsForDisplay } from './groups.ts';
-import { totalLag } from './total-lag.ts';
+import { LAG_ONLY, type Progress, totalProgress } from './outlook.ts';
+import { progressAt } from './progress.ts';
 
-export interface GroupSummary extends ListedGroup {
+export interface GroupSummary extends ListedGroup, Progress {
   /**
    * The number of members. Null if the group cannot be described, either because its type is not supported or because
    * the user lacks permission.
    */
   readonly members: number | null;
-  /** The group's lag summed over its partitions, as computed by `totalLag`. */
-  readonly lag: number | null;
 }
 
 /**
@@ -33,14 +32,20 @@ async function summarizeOnce(cluster: Cluster, topic: string | undefined): Promi
   const listed = await listGroupsForDisplay(cluster);
   const members = new Map<string, readonly Member[]>();
   const committed = new Map<string, readonly CommittedOffset[]>();
-  const lags = new Map<string, readonly { readonly lag: number | null }[]>();
-  const isWanted = (each: TopicPartition): boolean => topic === undefined || each.topic === topic;
+  const lags = new Map<string, readonly (Partial<Progress> & Pick<Progress, 'lag'>)[]>();
+  const isWanted = (each: Pick<TopicPartition, 'topic'>): boolean => topic === undefined || each.topic === topic;
 
   const ask = async (coordinator: number): Promise<void> => {
     const link = await cluster.broker(coordinator);
     const groups = listed.filter((each) => each.coordinator === coordinator);
+    const sampled = await progressAt(cluster, coordinator);
+    for (const [groupId, all] of sampled ?? []) lags.set(groupId, all.filter(isWanted));
+
+    // Apache Kafka's coordinators report only offsets.
     const ids = (isShare: boolean): string[] =>
-      groups.filter(({ type }) => (type === 'share') === isShare).map(({ groupId }) => groupId);
+      (sampled === null ? groups : [])
+        .filter(({ type }) => (type === 'share') === isShare)
+        .map(({ groupId }) => groupId);
     const [described, offsets, ofShares] = await Promise.all([
       membersOf(link, groups),
       offsetsOfGroups(link, ids(false)),
@@ -73,7 +78,7 @@ async function summarizeOnce(cluster: Cluster, topic: string | undefined): Promi
     .map((group) => ({
       ...group,
       members: members.get(group.groupId)?.length ?? null,
-      lag: totalLag(lags.get(group.groupId) ?? []),
+      ...totalProgress((lags.get(group.groupId) ?? []).map((each) => ({ ...LAG_ONLY, ...each }))),
     }));
 }
 

@@ -183,7 +183,7 @@ export async function lagsOf(
 }
 
 /** A consumer group's committed offsets and assignments. */
-export interface Progress {
+interface Positions {
   readonly committed: readonly (TopicPartition & { readonly offset: number })[];
   readonly members: readonly Member[];
 }
@@ -195,10 +195,10 @@ export interface Progress {
  */
 export async function consumerLags(
   cluster: Cluster,
-  groups: readonly Progress[],
+  groups: readonly Positions[],
   offsetsAt: (partitions: readonly TopicPartition[], timestamp: number) => Promise<ReadonlyMap<string, number>>,
 ): Promise<Lag[][]> {
-  const named = ({ committed, members }: Progress): TopicPartition[] => [
+  const named = ({ committed, members }: Positions): TopicPartition[] => [
     ...committed,
     ...members.flatMap(({ partitions }) => partitions),
   ];

@@ -3,8 +3,12 @@
  * partition does not make up for the backlog of another, so negative lags count only if no partition has a backlog.
  */
 export function totalLag(partitions: readonly { readonly lag: number | null }[]): number | null {
-  const lags = partitions.flatMap(({ lag }) => lag ?? []);
-  if (lags.length === 0 || lags.length < partitions.length) return null;
-  const behind = lags.filter((lag) => lag > 0);
-  return (behind.length > 0 ? behind : lags).reduce((sum, lag) => sum + lag, 0);
+  let behind = 0;
+  let ahead = 0;
+  for (const { lag } of partitions) {
+    if (lag === null || Number.isNaN(lag)) return null;
+    if (lag > 0) behind += lag;
+    else ahead += lag;
+  }
+  return partitions.length === 0 ? null : behind || ahead;
 }

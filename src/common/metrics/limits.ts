@@ -63,6 +63,21 @@ export const LIMITS = {
     whenReached: "a group's first commit for a partition gets `INVALID_COMMIT_OFFSET_SIZE`",
     warnsAt: 0.8,
   },
+  'lag-histories': {
+    counts: 'pairs of a group and a topic with a lag history',
+    setBy: 'a fixed limit of 2,000',
+    whenReached: 'further groups have a lag, but no rates, history or `falling-behind`',
+  },
+  'lag-partitions': {
+    counts: 'partitions in lag histories',
+    setBy: 'a fixed limit of 20,000',
+    whenReached: 'further groups have a lag, but no rates, history or `falling-behind`',
+  },
+  'topic-histories': {
+    counts: 'topics with traffic in the last hour',
+    setBy: 'a fixed limit of 2,000',
+    whenReached: 'further topics have no rate or chart in the console',
+  },
   'transactional-ids': {
     counts: 'transactional IDs',
     setBy: STATE_BYTES,

@@ -5,6 +5,11 @@ export function count(number: number, one: string, many = `${one}s`): string {
   return `${number} ${number === 1 ? one : many}`;
 }
 
+/** Formats a rate, with a decimal only if it is low: `0.4/s`, `120/s`. */
+export function perSecond(rate: number): string {
+  return `${rate >= 10 ? Math.round(rate) : Number(rate.toPrecision(2))}/s`;
+}
+
 /** Longer than any valid topic name. */
 const MAX_SHOWN_CHARACTERS = 300;
 

@@ -345,6 +345,9 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
   29004: () => [{}],
   29005: () => [{}, { topic: 'orders', after: 0 }],
   29006: () => [{ topics: ['orders', 'missing'], clientIds: ['a'] }],
+  29007: () => [{}, { groupId: 'missing', withHistory: true }],
+  29008: () => [{}, { topic: 'orders' }],
+  29009: () => [{ positions: ['orders', 'missing'].map((topic) => ({ topic, partition: 0, offset: 0 })) }],
 };
 
 /** Returns a copy of `body` with only the fields that exist in `version`. */

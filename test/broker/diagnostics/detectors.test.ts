@@ -98,6 +98,7 @@ function detected({ group, history, committed = 10, start, log, ...rest }: Chang
     tailing: [],
     queues: [],
     deletedJobs: [],
+    risingLags: [],
     failures: [],
     incidents: [],
     keys: [],
@@ -413,6 +414,24 @@ const MISTAKES: [string, Changes, string][] = [
   ['a large batch from librdkafka', { incidents: [tooLarge(billing, 5)] }, 'warning record-rejected'],
   ['no schema ID', value(null), 'warning missing-schema-id'],
   ['a foreign schema ID', value(7), 'warning unknown-schema-id'],
+  [
+    'a rising lag',
+    {
+      risingLags: [
+        {
+          groupId: 'g',
+          isShare: false,
+          members: 1,
+          topic: 'orders',
+          lags: [900, 800],
+          forMs: 240_000,
+          inPerSecond: 9,
+          outPerSecond: 2,
+        },
+      ],
+    },
+    'warning falling-behind',
+  ],
   ['ten producers', shortLived(10), 'note producer-per-record'],
   ['a hundred producers', shortLived(100), 'warning producer-per-record'],
   [

@@ -21,6 +21,7 @@ const own: Call[] = [
   ['GET /consume?topic=NAME&order=newest&search=k&since=0&until=2000&decode=true'],
   ['GET /topics/NAME/stream?offset=0:0,1:0&key=k&format=base64'],
   ['GET /topics/NAME'],
+  ['GET /topics/NAME/history'],
   ['GET /cluster/mirrors'],
   ['GET /findings?topic=NAME&group=NAME'],
   ['GET /clients'],

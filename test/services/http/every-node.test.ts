@@ -60,7 +60,9 @@ test('every broker of a cluster serves all topics over HTTP', { tags: 'long' }, 
   const lists = cluster.brokers.map(async ({ httpUrl }) => Object(await (await fetch(`${httpUrl}/groups`)).json()));
   const [{ groups }, ...others] = await Promise.all(lists);
   expect(groups).toHaveLength(12);
-  for (const other of others) expect(other.groups).toEqual(groups);
+  // Ages and rates change from one request to the next.
+  const lasting = groups.map(({ timeLagMs, inPerSecond, outPerSecond, ...rest }: Record<string, unknown>) => rest);
+  for (const other of others) expect(other.groups).toMatchObject(lasting);
   for (const { group, members } of groups) {
     expect(members).toBe(1);
     const coordinators = cluster.brokers.map(

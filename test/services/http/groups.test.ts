@@ -35,6 +35,12 @@ async function join({ url }: TestHttp, group: string): Promise<string> {
   return frames.at(-1).member.replace(/^\d+:/, '');
 }
 
+/** The rates are null until the coordinator has taken two samples. */
+const rate = expect.toSatisfy((value) => value === null || value >= 0);
+const RATES = { inPerSecond: rate, outPerSecond: rate };
+const MEASURED = { timeLagMs: expect.any(Number), ...RATES };
+const UNKNOWN = { lag: null, timeLagMs: null, inPerSecond: null, outPerSecond: null };
+
 describe('GET /groups', () => {
   test('lists the groups that consume a topic, and their lag on that topic, when a topic filter is given', async () => {
     const http = await withMessages(await startHttp());
@@ -52,9 +58,9 @@ describe('GET /groups', () => {
     await commit(http, 'readers', 1, 0);
     await commit(http, 'älter/als ?', 3, 1);
     await join(http, 'members');
-    const group = { type: 'classic', state: 'Empty', members: 0 };
+    const group = { type: 'classic', state: 'Empty', members: 0, ...MEASURED };
     expect((await http.call('GET', '/groups')).body.groups).toEqual([
-      { group: 'members', type: 'consumer', state: 'Stable', members: 1, lag: 4 },
+      { group: 'members', type: 'consumer', state: 'Stable', members: 1, lag: 4, ...MEASURED },
       { ...group, group: 'readers', lag: 3 },
       { ...group, group: 'älter/als ?', lag: 0 },
     ]);
@@ -81,8 +87,8 @@ describe('GET /groups', () => {
       );
     };
     const { call } = await startOwnHttp({}, { onClient });
-    const group = { group: 'shares', type: 'share', state: 'Stable' };
-    expect((await call('GET', '/groups')).body.groups).toEqual([{ ...group, members: null, lag: null }]);
+    const group = { group: 'shares', type: 'share', state: 'Stable', ...UNKNOWN };
+    expect((await call('GET', '/groups')).body.groups).toEqual([{ ...group, members: null }]);
     const described = (await call('GET', '/groups/shares')).body;
     expect(described).toEqual({ ...group, epoch: null, assignor: '', coordinator: 1, members: [], offsets: [] });
   });
@@ -98,11 +104,13 @@ describe('GET /groups/{group}', () => {
     const { clientId } = body.members[0];
     expect(clientId).toMatch(/./);
     const partitions = [0, 1].map((partition) => ({ topic: 't', partition }));
-    const unread = { topic: 't', offset: null, member };
+    const unread = { topic: 't', offset: null, member, ...RATES };
     expect(body).toEqual({
       group: 'a/b',
       type: 'consumer',
       state: 'Stable',
+      lag: 4,
+      ...MEASURED,
       epoch: 2,
       assignor: 'uniform',
       coordinator: 1,
@@ -195,11 +203,12 @@ test('groups and topics that the user may not access are omitted from lists, and
   await commit(http, 'hers', 0);
   await commit(http, 'his', 0);
   await allowAlice(http, [[ResourceType.GROUP, 'hers', AclOperation.DESCRIBE]]);
-  const group = { type: 'classic', state: 'Empty', members: 0, lag: null };
+  const group = { type: 'classic', state: 'Empty', members: 0, ...UNKNOWN };
   const seen = async () => (await ask(http, '/groups', ALICE)).body.groups;
   // Alice is not authorized to see the topic either.
   expect(await seen()).toEqual([{ ...group, group: 'hers' }]);
   expect((await ask(http, '/groups/hers', ALICE)).body.offsets).toEqual([]);
+  expect((await ask(http, '/groups/hers?history=true', ALICE)).body).toMatchObject({ ...UNKNOWN, history: [] });
   expect((await ask(http, '/groups/his', ALICE)).body).toMatchObject({
     status: 403,
     error: 'GROUP_AUTHORIZATION_FAILED',
@@ -212,6 +221,8 @@ test('groups and topics that the user may not access are omitted from lists, and
     { ...group, group: 'hers' },
     { ...group, group: 'his', members: null },
   ]);
+  await allowAlice(http, [[ResourceType.TOPIC, 't', AclOperation.DESCRIBE]]);
+  expect(await seen()).toMatchObject([{ lag: 0, timeLagMs: 0 }, UNKNOWN]);
 });
 
 test('a reset to the offsets of a preview is not affected by later messages', async () => {

@@ -1,4 +1,5 @@
-/** Checks that every interface reports the total lag as unknown if the lag of any partition is unknown. */
+/** Checks that every interface reports the same lag, and never a wrong one. */
+import kafkajs from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { clientConfig, parseAddress } from '../../../src/client/connection/client-config.ts';
@@ -105,4 +106,84 @@ test('the total lag is unknown while a partition has no leader', async () => {
   for (const order of ['oldest', 'newest']) {
     expect((await get(`/consume?topic=t&partitions=${led}&order=${order}`)).messages).toHaveLength(20);
   }
+});
+
+/** The values of a metric on all brokers. */
+async function scrape(brokers: readonly { readonly httpUrl: string }[], name: string): Promise<number[]> {
+  const pages = await Promise.all(brokers.map(async ({ httpUrl }) => (await fetch(`${httpUrl}/metrics`)).text()));
+  const lines = pages.join('').split('\n');
+  return lines.filter((line) => line.split(/[{ ]/)[0] === name).map((line) => Number(line.split(' ').at(-1)));
+}
+
+function post(url: string, body: object): Promise<Response> {
+  return fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+}
+
+test('metrics cover the partitions that the coordinator has no replica of, and export each series once', async () => {
+  const cluster = await startCluster({
+    brokers: 3,
+    configs,
+    topics: { t: { numPartitions: 3, replicationFactor: 1 } },
+  });
+  onTestFinished(() => cluster.close());
+  const { brokers } = cluster;
+  const { commit } = interfacesOf(brokers[0]!.address, brokers[0]!.httpUrl);
+  await fill(cluster);
+  await commit([0, 1, 2], 4);
+  await expect.poll(() => scrape(brokers, 'kafka_consumergroup_lag')).toEqual([6, 6, 6]);
+  expect(await scrape(brokers, 'kafka_consumergroup_members')).toEqual([0]);
+  expect(await scrape(brokers, 'kafka_brokers')).toEqual([3]);
+  expect((await scrape(brokers, 'kafka_topic_partitions')).filter((count) => count === 3)).toHaveLength(1);
+  expect((await scrape(brokers, 'kafka_topic_partition_current_offset')).filter((end) => end === 10)).toHaveLength(3);
+  await expect.poll(() => scrape(brokers, 'kafka_consumergroup_lag_seconds')).toHaveLength(1);
+});
+
+test('a reader of transactions has no lag once only markers and aborted records are left', async () => {
+  const broker = await startBroker({ configs, topics: { t: 1 } });
+  onTestFinished(() => broker.close());
+  const { get, commit } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
+  const kafka = new kafkajs.Kafka({ brokers: [broker.bootstrapServers], logLevel: kafkajs.logLevel.NOTHING });
+  const producer = kafka.producer({ transactionalId: 'p', maxInFlightRequests: 1, idempotent: true });
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  for (const end of ['commit', 'abort'] as const) {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: 't', messages: [{ value: 'x' }] });
+    await transaction[end]();
+  }
+
+  await commit([0], 0);
+  await expect.poll(() => get('/groups/g')).toMatchObject({ lag: 4 });
+  await commit([0], 1);
+  await expect
+    .poll(() => get('/groups/g'))
+    .toMatchObject({ lag: 0, timeLagMs: 0, offsets: [{ offset: 1, latest: 4 }] });
+  expect(await scrape([broker], 'kafka_consumergroup_lag')).toEqual([0]);
+});
+
+test('a reset to the end restarts the history instead of counting as progress', async () => {
+  const broker = await startBroker({ configs, topics: { t: 3 } });
+  onTestFinished(() => broker.close());
+  const { get } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
+  const port = parseAddress(broker.bootstrapServers).port;
+  const sampled = (samples: number) =>
+    expect
+      .poll(async () => {
+        await broker.clock.advance(10_000);
+        return (await get('/groups/g?history=true')).history.filter(({ lag }: { lag: unknown }) => lag !== null).length;
+      })
+      .toBeGreaterThanOrEqual(samples);
+  await fill(broker);
+  await cli(port, ['consume', 't', '--group', 'g', '-o', 'earliest', '--count', '30']);
+  await fill(broker);
+  await sampled(4);
+  expect((await cli(port, ['group', 'describe', 'g'])).stdout).toMatch(
+    /^\d+ seconds behind {2}in \S+\/s {2}out \S+\/s {2}\w/m,
+  );
+
+  await post(`${broker.httpUrl}/groups/g/offsets`, { to: 'latest' });
+  expect(await get('/groups/g?history=true')).toMatchObject({ lag: 0, history: [] });
+  await sampled(3);
+  const { history } = await get('/groups/g?history=true');
+  expect(history.filter(({ lag, outPerSecond }: Record<string, number>) => lag || outPerSecond)).toEqual([]);
 });

@@ -20,8 +20,10 @@ async function started() {
     );
     return body === undefined ? call(method, `${path}?${query}`) : call(method, path, { ...body, ...extra });
   };
-  const state = () =>
-    Promise.all(['/topics/t', '/groups/g', '/users', '/quotas'].map(async (path) => (await call('GET', path)).body));
+  // A group's rates appear after a while, without any change.
+  const read = async (path: string) =>
+    JSON.stringify((await call('GET', path)).body, (key, value) => (key.endsWith('PerSecond') ? undefined : value));
+  const state = () => Promise.all(['/topics/t', '/groups/g', '/users', '/quotas'].map(read));
   return { call, produce, send, state };
 }
 

@@ -184,7 +184,8 @@ describe('queue state', () => {
       partitions: [{ topic: 'jobs', partition: 0, waiting: 2, inFlight: 1 }],
       deliveredOften: [{ offset: 1, deliveryCount: 1, state: 'delayed' }],
     });
-    expect((await cli(broker.port, ['group', 'describe', 'jobs'])).stdout.split('\n').slice(1, 4)).toEqual([
+    expect((await cli(broker.port, ['group', 'describe', 'jobs'])).stdout.split('\n').slice(1, 5)).toEqual([
+      expect.stringMatching(/^\d+ \w+ behind/),
       'TOPIC  PARTITION  OFFSET  WAITING  IN-FLIGHT  RETRYING',
       expect.stringMatching(/^jobs +0 +[01] +2 +1 +1$/),
       'offset 1 of jobs-0 is still unacknowledged after 1 attempt',

@@ -10,7 +10,7 @@ import { changedConfigs, configList } from '../../../src/services/http/open-api/
 import { page } from '../../../src/services/http/open-api/consume.ts';
 import { groupDetails, groupList, movedOffsets } from '../../../src/services/http/open-api/groups.ts';
 import { writtenOffsets } from '../../../src/services/http/open-api/schemas.ts';
-import { topicDetails, topicList } from '../../../src/services/http/open-api/topics.ts';
+import { topicDetails, topicHistory, topicList } from '../../../src/services/http/open-api/topics.ts';
 import { startHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 
@@ -35,6 +35,7 @@ const ANSWERS: readonly [method: string, path: string, schema: object, body?: ob
   ['GET', '/topics', topicList],
   ['GET', '/topics?sizes=true', topicList],
   ['GET', '/topics/t', topicDetails],
+  ['GET', '/topics/t/history', topicHistory],
   ['GET', '/groups', groupList],
   ['GET', '/groups/g', groupDetails],
   ['POST', '/groups/idle/offsets', movedOffsets, { to: 'earliest', topic: 't', preview: true }],

@@ -37,6 +37,7 @@ import { validatePattern } from './consumer/topic-patterns.ts';
 import { deleteGroup } from './delete-groups.ts';
 import { describeGroup, type GroupFilter, listGroups } from './describe-groups.ts';
 import { GroupCounts } from './group-counts.ts';
+import { type GroupPositions, groupPositions } from './group-positions.ts';
 import { type GroupRecord, groupRecordSerde } from './group-records.ts';
 import { GroupShard } from './group-shard.ts';
 import type { GroupState, GroupWrite } from './group-state.ts';
@@ -398,6 +399,13 @@ export class GroupCoordinator implements Coordinator {
       if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
       throw outcome.reason;
     });
+  }
+
+  /** Resolves with undefined if the group does not exist. */
+  positions(groupId: string): Promise<GroupPositions | undefined> {
+    return this.#runtime.read(this.partitionFor(groupId), ({ state }, at) =>
+      groupPositions(state, groupId, at, this.#lostOffsets),
+    );
   }
 
   async describe(groupId: string): Promise<DescribedGroup> {

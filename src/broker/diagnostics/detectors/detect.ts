@@ -6,6 +6,7 @@ import { commitPerRecord } from './commit-per-record.ts';
 import { deletedBeforeRead } from './deleted-before-read.ts';
 import type { Detection, Detector } from './detector.ts';
 import { expiredTimestamp } from './expired-timestamp.ts';
+import { fallingBehind } from './falling-behind.ts';
 import { idleConsumers } from './idle-consumers.ts';
 import { keySplit } from './key-split.ts';
 import { missingCodec } from './missing-codec.ts';
@@ -46,6 +47,7 @@ const DETECTORS: readonly Detector[] = [
   requestFailed,
   missingCodec,
   stalledConsumer,
+  fallingBehind,
   blockedQueue,
   wrongCommit,
   expiredTimestamp,

@@ -4,5 +4,8 @@ export * from './describe-broker-status.ts';
 export * from './describe-clients.ts';
 export * from './describe-delayed-messages.ts';
 export * from './describe-findings.ts';
+export * from './describe-lag.ts';
+export * from './describe-traffic.ts';
+export * from './find-next-records.ts';
 export * from './read-evidence.ts';
 export * from './read-trace.ts';

@@ -9,6 +9,17 @@ const knownOffset = { ...offset, type: ['integer', 'null'] } as const;
 const knownCount = { type: ['integer', 'null'] } as const;
 const taskIds = { type: 'array', items: { type: 'string', examples: ['0_3'] } } as const;
 
+const rates = {
+  inPerSecond: { type: ['number', 'null'], description: 'Offsets written per second, null if unknown' },
+  outPerSecond: { type: ['number', 'null'], description: 'Offsets committed per second, null if unknown' },
+} as const;
+
+const progress = {
+  lag: { ...knownCount, description: 'The number of unconsumed offsets, null if unknown for any partition' },
+  timeLagMs: { ...knownCount, description: 'The age of the oldest unconsumed message, null if unknown' },
+  ...rates,
+} as const;
+
 const summary = {
   group,
   type: { type: 'string', description: 'The protocol of the group, such as `classic`, `consumer` or `streams`' },
@@ -34,11 +45,8 @@ export const groupDetailsQuery = {
   type: 'object',
   properties: {
     ...groupQuery.properties,
-    timeLag: {
-      type: 'boolean',
-      description:
-        'Adds `timeLagMs` to the response. Computing it requires reading one message from each lagging partition',
-    },
+    timeLag: { type: 'boolean', description: 'Adds `timeLagMs` to each partition' },
+    history: { type: 'boolean', description: 'Adds the history of the last hour' },
   },
 } as const;
 
@@ -52,16 +60,19 @@ export const groupListQuery = {
   },
 } as const;
 
-const listedGroup = closedObject(['group', 'type', 'state', 'members', 'lag'], {
-  ...summary,
-  members: { ...knownCount, description: 'The number of members, null if unknown' },
-  lag: { ...knownCount, description: 'The number of unconsumed offsets, null if unknown for any partition' },
-  queue: {
-    ...queueSummary,
-    description:
-      'The messages of a share group by state, as in `/queues/{queue}`. Omitted if `topic` is set, or if they cannot be counted within three seconds',
+const listedGroup = closedObject(
+  ['group', 'type', 'state', 'members', 'lag', 'timeLagMs', 'inPerSecond', 'outPerSecond'],
+  {
+    ...summary,
+    members: { ...knownCount, description: 'The number of members, null if unknown' },
+    ...progress,
+    queue: {
+      ...queueSummary,
+      description:
+        'The messages of a share group by state, as in `/queues/{queue}`. Omitted if `topic` is set, or if they cannot be counted within three seconds',
+    },
   },
-});
+);
 
 export const groupList = objectOf({ groups: { type: 'array', items: listedGroup } });
 
@@ -77,18 +88,18 @@ const position = {
         'The consumer lag, counted from the start of the partition if no offset is committed. Null if unknown',
     },
     member: { type: ['string', 'null'], description: 'The member that reads the partition' },
+    ...rates,
     timeLagMs: {
       ...knownCount,
-      description:
-        'The age of the oldest unconsumed message. Returned only if `timeLag` is set. Null if the user lacks READ permission on the topic, ' +
-        'or once the lookup has exceeded its limit of 100 lagging partitions or 2 seconds',
+      description: 'The age of the oldest unconsumed message, null if unknown. Returned only if `timeLag` is set',
     },
   },
-  required: ['topic', 'partition', 'offset', 'latest', 'lag', 'member'],
+  required: ['topic', 'partition', 'offset', 'latest', 'lag', 'member', 'inPerSecond', 'outPerSecond'],
 } as const;
 
-export const groupDetails = objectOf({
+const details = {
   ...summary,
+  ...progress,
   epoch: { ...knownCount, description: 'Incremented when the group needs a new assignment. Null in classic groups' },
   assignor: { type: 'string', description: 'The name of the partition assignor. Empty if the group has none' },
   coordinator: { type: 'integer', description: 'The ID of the broker that coordinates the group' },
@@ -117,7 +128,29 @@ export const groupDetails = objectOf({
     },
   }),
   offsets: { type: 'array', items: position },
-});
+  history: {
+    ...listOf({ timeMs: { type: 'integer' }, ...progress }),
+    description: 'A sample every ten seconds, oldest first. Returned only if `history` is set',
+  },
+} as const;
+
+export const groupDetails = closedObject(
+  [
+    'group',
+    'type',
+    'state',
+    'lag',
+    'timeLagMs',
+    'inPerSecond',
+    'outPerSecond',
+    'epoch',
+    'assignor',
+    'coordinator',
+    'members',
+    'offsets',
+  ],
+  details,
+);
 
 export const offsetReset = requestBody([], [{ to: 'earliest', preview: true }], {
   to: {

@@ -28,6 +28,7 @@ const summaryNames = [
   'underReplicated',
 ] as const;
 const size = { type: ['integer', 'null'] } as const;
+const rate = { type: ['number', 'null'] } as const;
 const knownOffset = { ...offset, type: ['integer', 'null'] } as const;
 
 export const topicParams = objectOf({ name: topicName });
@@ -51,6 +52,11 @@ export const topicList = objectOf({
           description:
             'The sum of the latest offsets of all partitions, or null if unknown. Returned only if `sizes` is set',
         },
+        messagesPerSecond: {
+          ...rate,
+          description:
+            'Messages written in the last minute, per second, or null if unknown. Returned only if `sizes` is set',
+        },
         bytes: {
           ...size,
           description:
@@ -59,6 +65,14 @@ export const topicList = objectOf({
       },
       required: summaryNames,
     },
+  },
+});
+
+export const topicHistory = objectOf({
+  history: {
+    ...listOf({ timeMs: { type: 'integer' }, messagesIn: rate, bytesIn: rate, bytesOut: rate }),
+    description:
+      'The rates per second, sampled every ten seconds, oldest first. Empty if a broker does not report them',
   },
 });
 

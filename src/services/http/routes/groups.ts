@@ -5,9 +5,10 @@ import { planGroupDeletion, planOfReset } from '../../../admin/plans/group-plans
 import type { Cluster } from '../../../client/cluster.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/consume/offset-spec.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
-import { deleteGroup, lagsOf, listGroupsForDisplay } from '../../../client/groups/groups.ts';
+import { deleteGroup, listGroupsForDisplay } from '../../../client/groups/groups.ts';
+import { LAG_ONLY, type Progress } from '../../../client/groups/outlook.ts';
+import { progressOf } from '../../../client/groups/progress.ts';
 import { moveOffsets, type OffsetMove, planExactReset, planReset } from '../../../client/groups/reset-offsets.ts';
-import { timeLags } from '../../../client/groups/time-lag.ts';
 import { declaredQueues } from '../../../client/share/queue-settings.ts';
 import { findGroupUnlessDeclared, summarizeQueues } from '../../../client/share/queue-state.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
@@ -27,7 +28,6 @@ import {
 import { previewed } from '../open-api/plans.ts';
 import { documented } from '../open-api/schemas.ts';
 
-const TIME_LAG_TIMEOUT_MS = 2000;
 /** A queue whose partition has no leader must not delay the whole list. */
 const QUEUE_COUNTS_TIMEOUT_MS = 3000;
 
@@ -60,19 +60,19 @@ function listGroupsRoute(app: FastifyInstance, context: HttpContext): void {
       // A queue that awaits its first worker has no group yet, and reads the topic with its name.
       const declared = (await cluster.retrying(() => declaredQueues(cluster, all)))
         .filter((name) => topic === undefined || name === topic)
-        .map((groupId) => ({ groupId, type: 'share', state: 'Empty', members: 0, lag: null }));
+        .map((groupId) => ({ groupId, type: 'share', state: 'Empty', members: 0, lag: null, ...LAG_ONLY }));
       const groups = [...existing, ...declared];
       const queueIds = groups
         .filter(({ type, members }) => type === 'share' && members !== null)
         .map(({ groupId }) => groupId);
       const queues = await summarizeQueues(cluster, queueIds, QUEUE_COUNTS_TIMEOUT_MS, topic);
 
-      const listed = groups.map(({ groupId: group, type, state, members, lag }) => ({
+      const listed = groups.map(({ groupId: group, type, state, members, ...progress }) => ({
         group,
         type,
         state,
         members,
-        lag,
+        ...figuresOf(progress),
         queue: queues.get(group),
       }));
       return { groups: listed.sort((a, b) => (a.group < b.group ? -1 : 1)) };
@@ -104,13 +104,14 @@ function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
           assignor: '',
           coordinator,
           members: [],
+          ...figuresOf({ lag: null, ...LAG_ONLY }),
           offsets: [],
         };
       }
 
       const { type, state, epoch, assignor, coordinator, members } = found;
-      const lags = await lagsOf(cluster, found);
-      const times = request.query.timeLag === true ? await timeLags(cluster, lags, TIME_LAG_TIMEOUT_MS) : undefined;
+      const { timeLag, history: withHistory } = request.query;
+      const { partitions, history, ...total } = await progressOf(cluster, found, withHistory);
 
       return {
         group,
@@ -120,18 +121,25 @@ function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
         assignor,
         coordinator,
         members: members.map(({ memberId: member, ...rest }) => ({ member, ...rest })),
-        offsets: lags.map(({ topic, partition, offset, end: latest, lag, member }, at) => ({
+        ...figuresOf(total),
+        offsets: partitions.map(({ topic, partition, offset, end: latest, lag, member, ageMs, ...rates }) => ({
           topic,
           partition,
           offset,
           latest,
           lag,
           member: member?.memberId ?? null,
-          ...(times !== undefined && { timeLagMs: times[at] ?? null }),
+          ...rates,
+          ...(timeLag && { timeLagMs: ageMs }),
         })),
+        ...(withHistory && { history: history.map((sample) => ({ timeMs: sample.timeMs, ...figuresOf(sample) })) }),
       };
     },
   );
+}
+
+function figuresOf({ lag, ageMs, inPerSecond, outPerSecond }: Progress) {
+  return { lag, timeLagMs: ageMs, inPerSecond, outPerSecond };
 }
 
 function resetOffsetsRoute(app: FastifyInstance, context: HttpContext): void {

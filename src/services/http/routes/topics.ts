@@ -16,6 +16,7 @@ import { withRetriesDeleted } from '../../../client/groups/groups.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { describeConfigs } from '../../../client/resources/configs.ts';
 import { leadersBytes, sumOf } from '../../../client/resources/log-dirs.ts';
+import { messageRates, trafficHistory } from '../../../client/samsa/traffic.ts';
 import { rejectUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../common/config/units.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
@@ -24,7 +25,7 @@ import type { HttpContext } from '../context.ts';
 import { describeCreated } from '../created-topic.ts';
 import { confirmationQuery, previewed } from '../open-api/plans.ts';
 import { closedObject, documented } from '../open-api/schemas.ts';
-import { newTopic, topicDetails, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
+import { newTopic, topicDetails, topicHistory, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
 
 type Topic = FromSchema<typeof topicSummary>;
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
@@ -100,6 +101,22 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     async (request) => {
       const client = context.clientOf(request);
       return client.cluster.retrying(() => describe(client, request.params.name, context), DESCRIBE_RETRY_MS);
+    },
+  );
+
+  app.get<TopicRoute>(
+    '/topics/:name/history',
+    documented({
+      operationId: 'topicHistory',
+      summary: 'The traffic of a topic in the last hour',
+      params: topicParams,
+      response: { 200: { description: 'The samples', ...topicHistory } },
+    }),
+    async (request): Promise<FromSchema<typeof topicHistory>> => {
+      const client = context.clientOf(request);
+      // This fails if the topic does not exist, or if the user may not describe it.
+      await topicNamed(client, request.params.name);
+      return { history: await trafficHistory(client.cluster, request.params.name) };
     },
   );
 
@@ -212,6 +229,7 @@ interface TopicSize {
   readonly offsets: number | null;
   /** The sum of the partitions' latest offsets. This number never decreases. */
   readonly written: number | null;
+  readonly messagesPerSecond: number | null;
   /** The total size of the partition logs on their leaders, in bytes. */
   readonly bytes: number | null;
 }
@@ -222,12 +240,13 @@ async function topicSizes(cluster: Cluster, topics: readonly TopicMetadata[]): P
     partitions.map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
   );
   const all = places.flat();
-  const [{ found: earliest }, { found: latest }, bytes] = await Promise.all([
+  const [{ found: earliest }, { found: latest }, bytes, rateOf] = await Promise.all([
     listOffsetsOnce(cluster, all, EARLIEST_TIMESTAMP),
     listOffsetsOnce(cluster, all, LATEST_TIMESTAMP),
     leadersBytes(cluster, all),
+    messageRates(cluster),
   ]);
-  return places.map((partitions) => {
+  return places.map((partitions, at) => {
     const names = partitions.map(partitionName);
     const total = (values: ReadonlyMap<string, number>) => sumOf(names.map((name) => values.get(name)));
     const first = total(earliest);
@@ -235,6 +254,7 @@ async function topicSizes(cluster: Cluster, topics: readonly TopicMetadata[]): P
     return {
       offsets: first === null || written === null ? null : written - first,
       written,
+      messagesPerSecond: rateOf(topics[at]!.name ?? ''),
       bytes: total(bytes),
     };
   });

@@ -47,7 +47,7 @@ function someOffsets(
  * Whether a committed offset belongs to the requested topic. An offset committed for a deleted topic must not be
  * returned for a new topic with the same name.
  */
-function isSameTopic(committedId: string, requestedId: string): boolean {
+export function isSameTopic(committedId: string, requestedId: string): boolean {
   return committedId === ZERO_UUID || requestedId === ZERO_UUID || committedId === requestedId;
 }
 

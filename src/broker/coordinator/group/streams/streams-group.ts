@@ -162,6 +162,10 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
     return subtopologyId === undefined ? '' : taskKey('activeTasks', subtopologyId);
   }
 
+  sourceTopics(): Iterable<string> {
+    return this.isEmpty() ? [] : (this.#topology.get()?.readers.keys() ?? []);
+  }
+
   isSubscribedTo(topic: string): boolean {
     return !this.isEmpty() && this.#topology.get()?.readers.has(topic) === true;
   }

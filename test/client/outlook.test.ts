@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { RateMeter } from '../../src/cli/commands/group-rates.ts';
+import { LAG_ONLY, outlookOf, totalProgress } from '../../src/client/groups/outlook.ts';
+
+test.each([
+  [0, null, null, 'caught up'],
+  [-3, 0, 0, 'committed beyond the end'],
+  [null, 5, 5, null],
+  [500, null, null, null],
+  [500, 5, 0, 'no recent commits'],
+  [500, 100, 92, 'keeping up'],
+  [4700, 20, 2, 'falling behind'],
+  [4700, 20, 21, 'not catching up'],
+  [4800, 20, 40, 'catches up in 4 minutes'],
+])('a lag of %s with %s in and %s out per second means: %s', (lag, inPerSecond, outPerSecond, outlook) => {
+  expect(outlookOf({ lag, ageMs: null, inPerSecond, outPerSecond })).toBe(outlook);
+});
+
+test('a total is unknown if any of its parts is', () => {
+  const known = { lag: 1, ageMs: 5, inPerSecond: 2, outPerSecond: 3 };
+  expect(totalProgress([known, known])).toEqual({ lag: 2, ageMs: 5, inPerSecond: 4, outPerSecond: 6 });
+  expect(totalProgress([known, { lag: 1, ...LAG_ONLY }])).toEqual({ lag: 2, ...LAG_ONLY });
+});
+
+test('on Apache Kafka, rates are measured between refreshes, and start again after a reset', () => {
+  const meter = new RateMeter();
+  const refresh = (seconds: number, offset: number, end: number) => {
+    const figures = { lag: end - offset, ...LAG_ONLY };
+    const partitions = [{ topic: 't', partition: 0, offset, end, member: undefined, ...figures }];
+    return meter.withRates({ ...figures, isSampled: false, partitions, history: [] }, seconds * 1000);
+  };
+  expect(refresh(0, 100, 200)).toMatchObject(LAG_ONLY);
+  expect(refresh(20, 140, 600)).toMatchObject({ inPerSecond: 20, outPerSecond: 2 });
+  expect(refresh(40, 0, 1000)).toMatchObject(LAG_ONLY);
+});
