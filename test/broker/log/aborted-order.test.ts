@@ -118,6 +118,12 @@ it('every reader gets exactly the committed records of overlapping transactions'
     for (let from = 0; from < log.logEndOffset; from++) {
       const data = await read(log, from, fetchBytes[from % fetchBytes.length]!);
       await expectDelivered(data, from, (offset) => !aborted.has(offset));
+
+      // A remote read that was started ahead may be cut afterwards, and keeps its list.
+      const all = data.records.flatMap(allBatches);
+      const head = Buffer.concat(all.slice(0, all.length / 2).map((view) => view.bytes()));
+      const delivered = await readByKafkajs({ ...data, records: [head], sizeInBytes: head.length }, from);
+      expect(delivered).toEqual((await readByKafkajs(data, from)).slice(0, delivered.length));
     }
     await log.close();
   });
