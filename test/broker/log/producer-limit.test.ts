@@ -103,6 +103,17 @@ describe('a follower', () => {
     expect(logger.warn).toHaveBeenCalled();
   });
 
+  it('whose log has many recent producers keeps no old ones at their cost', async () => {
+    const { limit, options } = limited();
+    const { log } = await openLog({}, options);
+    await replicate(log, range(0, 60), NOW - 60 * MINUTE_MS);
+
+    await replicate(log, range(60, 140));
+
+    expect(idsIn(log)).toEqual(range(60, 140));
+    expect(() => limit.checkCapacity(false)).not.toThrow();
+  });
+
   it('that catches up on old producers forgets no recent one, and has capacity for new ones', async () => {
     const { logger, limit, options } = limited();
     const { log: current } = await openLog({}, options);

@@ -119,7 +119,7 @@ export class ProducerLimit {
     // Recovery and a follower that catches up have just seen every producer in the log. New producers would then have
     // to wait, so timestamps decide. They may be event times, so each log keeps its share of the latest producers.
     if (this.#count() < max * LEVELS.trustTimestamps) return;
-    const keptCount = Math.ceil(max / 2 / this.#logs.size);
+    const keptCount = Math.ceil(max / 4 / this.#logs.size);
     for (const log of this.#logs) log.forgetEarliest(keptCount, nowMs - windowMs);
   }
 

@@ -292,17 +292,16 @@ export class ProducerState {
 
   /**
    * Of the producers without an open transaction, keeps only the `keptCount` that come last in the log.
-   * @param maxTimestamp if set, this concerns only the replayed producers that have no later timestamp
+   * @param maxTimestamp if set, a producer is forgotten only if it was replayed, and has no later timestamp
    */
   forgetEarliest(keptCount: number, maxTimestamp?: number): void {
     if (this.size <= keptCount) return;
-    const isOld = (entry: MutableEntry): boolean =>
-      maxTimestamp === undefined || (entry.isReplayed && entry.lastTimestamp <= maxTimestamp);
-    const candidates = [...this.#producers.values()].filter(
-      (entry) => entry.currentTransactionFirstOffset < 0 && isOld(entry),
-    );
-    candidates.sort((a, b) => lastOffsetOf(b) - lastOffsetOf(a));
-    for (const { producerId } of candidates.slice(keptCount)) this.#producers.delete(integerKey(producerId));
+    const closed = [...this.#producers.values()].filter((entry) => entry.currentTransactionFirstOffset < 0);
+    closed.sort((a, b) => lastOffsetOf(b) - lastOffsetOf(a));
+    for (const { producerId, isReplayed, lastTimestamp } of closed.slice(keptCount)) {
+      const isForgotten = maxTimestamp === undefined || (isReplayed && lastTimestamp <= maxTimestamp);
+      if (isForgotten) this.#producers.delete(integerKey(producerId));
+    }
   }
 
   #applyMarker(batch: BatchView): AbortedTransaction | undefined {
