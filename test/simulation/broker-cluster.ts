@@ -70,13 +70,12 @@ export class BrokerCluster extends World {
   ): Promise<void> {
     for (const id of ids) {
       const disk = disks?.get(id) ?? (await formattedDisk(id, voters, (settings['log.dirs'] ?? LOG_DIR).split(',')));
-      const config = nodeConfig(id, voters, settings);
       const machine = this.add(
         `node${id}`,
         async (ports) => {
           const broker = await Broker.start({
             ...ports,
-            config,
+            config: nodeConfig(id, voters, { ...settings, ...this.laterSettings }),
             makeTier: (options) => Tier.open({ ...options, store: this.store.connect(ports.clock) }),
             executor: new InlineExecutor(ports),
             logger: this.logger,
@@ -94,6 +93,9 @@ export class BrokerCluster extends World {
     }
     await this.until('all brokers serve', () => this.allKnow(ids), SOON_MS);
   }
+
+  /** Settings that the brokers get from their next start on. */
+  laterSettings: Readonly<Record<string, string>> = {};
 
   /** Called when a broker fails to start or hits a fatal error. */
   protected nodeFailed(_machine: SimulatedMachine, failure: unknown): void {

@@ -121,6 +121,19 @@ describe('after a power failure of both replicas', () => {
     expect(world.log(FOLLOWER)).toMatchObject({ logEndOffset: 2, holeFrom: undefined, hasLostRecords: false });
   });
 
+  it('the follower reports what a leader has lost before it was made durable', async () => {
+    const world = await ObservedCluster.start([LEADER, FOLLOWER], { ...SETTINGS, ...UNFLUSHED });
+    await world.produce('first');
+    await world.finish(world.log(LEADER).flush());
+    const cutPower = losingFromNow(world);
+    await world.produce('acknowledged');
+    await cutPower();
+    world.laterSettings = { 'samsa.durable': 'true' };
+    await restart(world);
+    expect(valuesOn(world, FOLLOWER)).toEqual(['first', 'last']);
+    expect(await world.findings()).toContain(FINDING);
+  });
+
   it('the follower reports what a leader that does not flush has lost', async () => {
     const world = await ObservedCluster.start([LEADER, FOLLOWER], { ...SETTINGS, ...UNFLUSHED });
     await world.produce('first');

@@ -49,6 +49,8 @@ export class Flusher {
   #recoveryPoint: number;
   /** The first offset of the write that `persistStaged` is flushing. It stays set if that flush fails. */
   #persistingFrom: number | undefined;
+  /** The end of the records that were written without a flush, until they are flushed. */
+  #bufferedEnd: number | undefined;
   #lastFlushMs: number;
   /** The offsets without records that the last truncation left at the end of the log. */
   #gapAtEnd: { readonly from: number; readonly to: number } | undefined;
@@ -81,6 +83,11 @@ export class Flusher {
   /** It is below the log end offset while a leader flushes records that its followers can already fetch. */
   get durableOffset(): number {
     return this.#persistingFrom ?? this.#log.logEndOffset;
+  }
+
+  /** Whether a power failure cannot lose an acknowledged record, not even one from before `flush.messages` became 1. */
+  get isDurable(): boolean {
+    return this.#log.config.flushMessages === 1 && this.#bufferedEnd === undefined;
   }
 
   get recoveryPoint(): number {
@@ -309,6 +316,7 @@ export class Flusher {
   #advanceTo(offset: number): void {
     assert(offset <= this.#log.nextOffset, 'the recovery point passes the last record');
     this.#recoveryPoint = Math.max(this.#recoveryPoint, offset);
+    if (offset >= Math.min(this.#bufferedEnd ?? 0, this.#log.logEndOffset)) this.#bufferedEnd = undefined;
   }
 
   // Durable appends
@@ -321,7 +329,10 @@ export class Flusher {
    */
   persistStaged(buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> | undefined {
     const { logEndOffset, nextOffset, config } = this.#log;
-    if (nextOffset - this.#recoveryPoint < config.flushMessages) return undefined;
+    if (nextOffset - this.#recoveryPoint < config.flushMessages) {
+      this.#bufferedEnd = nextOffset;
+      return undefined;
+    }
     assert(this.#persistingFrom === undefined, 'a write starts before the previous one is durable');
     this.#persistingFrom = logEndOffset;
     return this.#persist(buffers, writing).then(() => {

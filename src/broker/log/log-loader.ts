@@ -2,8 +2,8 @@
  * Loads a log from its directory. After a clean shutdown nothing is scanned: the log end offset is read from the tail
  * of the last segment. After a crash, all batches from the segment containing the recovery point onward are validated,
  * except for those that a `SegmentCheckpoint` covers. The log is truncated after the last valid one, and indexes, leader
- * epochs and producer state are rebuilt. The table in `recovery/decision.ts` handles each fault.
- * Kafka's `LogLoader`.
+ * epochs and producer state are rebuilt. `recovery/evidence.ts` works out what was flushed, and the table in
+ * `recovery/decision.ts` then decides on each fault. Kafka's `LogLoader`.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -30,13 +30,13 @@ import {
   type DamageAt,
   type DamagedPart,
   emptyBatch,
+  faultAt,
   findDamage,
   invalidateOffset,
-  isTornEnd,
-  mayBeUnwritten,
   takeOut,
 } from './recovery/damage.ts';
 import { type LogFault, type Remedy, remedyFor } from './recovery/decision.ts';
+import { type Evidence, evidenceOf } from './recovery/evidence.ts';
 import { Holes, recordHole } from './recovery/holes.ts';
 import { Manifest } from './recovery/manifest.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
@@ -95,8 +95,8 @@ class LogLoader {
   readonly #options: LogOptions;
   #logStartOffset: number;
   readonly #recoveryPoint: number;
-  /** The offset below which no crash can explain a missing record, although the recovery point may be lower. */
-  readonly #durableOffset: number;
+  /** Computed once the segments have been compared with the manifest. */
+  #evidence!: Evidence;
   readonly #storage: LogStorage;
   readonly #logger: Logger;
   readonly #salvage: SalvageFiles;
@@ -115,8 +115,6 @@ class LogLoader {
   readonly #shortened = new IntegerSet();
   /** Whether the manifest lists a segment after the last one that exists. */
   #lacksLastSegment = false;
-  /** The offset below which the manifest lists the segments as flushed. It may be ahead of the recovery point. */
-  #listedFlushedTo = 0;
   #missingBytes: number | undefined;
   #mayHaveGaps: boolean;
   #rewrittenBytes = 0;
@@ -134,8 +132,6 @@ class LogLoader {
     this.#options = options;
     this.#logStartOffset = options.logStartOffset ?? 0;
     this.#recoveryPoint = options.recoveryPoint ?? 0;
-    const hasKeptAll = options.config.flushMessages === 1 || options.keptWrites === true;
-    this.#durableOffset = Math.max(options.replayedOffset ?? 0, hasKeptAll ? (options.highWatermark ?? 0) : 0);
     this.#storage = {
       fs: options.fs,
       indexes: options.indexCache ?? new IndexCache(),
@@ -146,7 +142,7 @@ class LogLoader {
     this.#producers = new ProducerState(topicPartition, options.producerLimit);
     this.#salvage = options.salvage ?? new SalvageFiles(options.fs, options.directory).load();
     this.#identity = { topicId: options.topicId, partition: topicPartition.partition };
-    this.#manifest = options.manifest === undefined ? undefined : new Manifest(this.#storage);
+    this.#manifest = options.hasManifest ? new Manifest(this.#storage) : undefined;
     this.#mayHaveGaps = options.config.cleanupPolicy.has('compact');
   }
 
@@ -168,6 +164,9 @@ class LogLoader {
       this.#readEpochs();
       await this.#checkOverlaps();
       await this.#checkManifest();
+      const facts = this.#manifest?.facts;
+      this.#evidence = evidenceOf(this.#options, facts, this.#segments);
+      if (this.#manifest !== undefined && facts === undefined) this.#mayHaveGaps ||= this.#hasAcceptedGap();
     }
 
     const logStartOffset = this.#logStartOffset;
@@ -244,9 +243,8 @@ class LogLoader {
     const [lastOffset, last] = this.#segments.last()!;
     const isWhole = wasCleanlyClosed && this.#hasAllIndexes() && this.#areEpochsWhole;
     const end = isWhole ? this.#endOf(last) : undefined;
-    // If recovery is needed despite a clean shutdown marker, the recovery point cannot be trusted. Rebuilding the
-    // leader epochs also requires the whole log.
-    if (end === undefined) return this.#recover(wasCleanlyClosed || !this.#areEpochsWhole ? 0 : this.#unverifiedFrom);
+    // Rebuilding the leader epochs requires the whole log.
+    if (end === undefined) return this.#recover(this.#areEpochsWhole ? this.#evidence.verifyFrom : 0);
     // A clean shutdown checkpoints the log end offset as the recovery point. A mismatch may be a corrupt base offset.
     // It may also mean that the log was not open at that shutdown, so that its last index files may be stale.
     if (end !== (recoveryPoint ?? end)) return this.#recover(lastOffset);
@@ -269,10 +267,7 @@ class LogLoader {
   async #list(): Promise<void> {
     let names = this.#listNames();
     await this.#options.salvage?.migrate(this.#storage.directory, names, this.#identity);
-    if (this.#options.manifest === 'outdated') {
-      await this.#manifest?.discard(names);
-      await removeCheckpoint(this.#storage);
-    } else this.#manifest?.load(names, this.#logger);
+    this.#manifest?.load(names, this.#logger);
     if (await completeSwap(this.#storage, names, this.#manifest, this.#logger)) names = this.#listNames();
     this.#names = names;
     const withTransactions = new IntegerSet();
@@ -356,14 +351,9 @@ class LogLoader {
 
   /** Compares the manifest's list with the segments that exist. */
   async #checkManifest(): Promise<void> {
-    if (this.#manifest === undefined) return;
-
+    if (this.#manifest?.facts === undefined) return;
     const { facts } = this.#manifest;
     const { config } = this.#options;
-    if (facts === undefined) {
-      this.#mayHaveGaps ||= this.#hasAcceptedGap();
-      return;
-    }
 
     // Trust the manifest rather than `cleanup.policy`. Compaction may have been enabled while a sealed segment was
     // still unflushed, and a lost write would then be mistaken for a compaction gap.
@@ -376,17 +366,9 @@ class LogLoader {
       await this.#removeSegmentsBelow(facts.expiredBelow!);
     }
 
-    // Segments before the first listed one count as flushed, because retention flushes them before it removes them from
-    // the manifest.
-    const keptFrom = Math.min(facts.logStartOffset, facts.segments[0]?.[0] ?? facts.logStartOffset);
-    this.#listedFlushedTo = this.#segments.floor(keptFrom)?.[0] ?? 0;
     for (const [baseOffset, flushedBytes, transactionChecksum] of facts.segments.toReversed()) {
       const segment = this.#segments.get(baseOffset);
       const next = this.#segments.higher(baseOffset)?.[1];
-      if (flushedBytes > 0 && next !== undefined && (segment?.sizeInBytes ?? 0) <= flushedBytes) {
-        this.#listedFlushedTo = Math.max(this.#listedFlushedTo, next.baseOffset);
-      }
-
       if (next !== undefined && next.baseOffset <= this.#logStartOffset) continue;
       if (segment !== undefined) await this.#checkListed(segment, flushedBytes, transactionChecksum);
       else await this.#noteMissing(baseOffset, flushedBytes || config.segmentBytes);
@@ -431,13 +413,9 @@ class LogLoader {
     else await this.#removeSnapshotsWhere((offset) => offset > baseOffset);
   }
 
-  /**
-   * Whether a sealed segment ends before the next one begins. Without a manifest, that is accepted, as in Apache Kafka.
-   * The exception is the unflushed part of a log that Samsa wrote last, where a power failure is the likely cause.
-   */
+  /** Whether a sealed segment ends before the next one begins, where a power failure is not the likely cause. */
   #hasAcceptedGap(): boolean {
-    const isFromKafka = this.#options.manifest === 'outdated';
-    const all = [...this.#segments.values()].filter(({ baseOffset }) => isFromKafka || this.#isFlushed(baseOffset - 1));
+    const all = [...this.#segments.values()].filter(({ baseOffset }) => baseOffset <= this.#evidence.acceptsGapsBelow);
     return all.slice(1).some(({ baseOffset }, at) => (this.#endOf(all[at]!) ?? baseOffset) < baseOffset);
   }
 
@@ -469,10 +447,8 @@ class LogLoader {
 
   /** Records a hole at the end of the log if it is known to have been longer. */
   async #checkEnd(logEndOffset: number): Promise<void> {
-    const { manifest, highWatermark = 0 } = this.#options;
-    // Apache Kafka lowers its checkpoints only after a truncation, so a crash can leave them too high.
-    const knownEnd = manifest === 'outdated' ? 0 : Math.max(this.#recoveryPoint, this.#durableOffset);
-    if (logEndOffset >= knownEnd && !this.#lacksLastSegment) {
+    const { highWatermark = 0 } = this.#options;
+    if (logEndOffset >= this.#evidence.knownEnd && !this.#lacksLastSegment) {
       if (logEndOffset >= highWatermark) return;
       this.#hasLostRecords = true;
       const offsets = `offsets ${logEndOffset} to ${highWatermark - 1}`;
@@ -581,17 +557,6 @@ class LogLoader {
   // Recovery
 
   /**
-   * The offset from which a crash requires validation. A segment that was sealed just before the crash may be flushed,
-   * but have no size in the manifest yet, so only its batches show whether it is complete.
-   */
-  get #unverifiedFrom(): number {
-    const listed = this.#manifest?.facts?.segments ?? [];
-    const [last, flushedBytes] = listed.at(-1) ?? [];
-    if (last === undefined) return this.#recoveryPoint;
-    return Math.min(this.#recoveryPoint, flushedBytes === 0 ? last : (this.#segments.higher(last)?.[0] ?? last));
-  }
-
-  /**
    * Whether the log may have a hole whose records remote storage will serve again. Only the later snapshots show what
    * those records did to the producer state.
    */
@@ -603,31 +568,15 @@ class LogLoader {
     return this.#names.some((name) => offsetOfHole(name) !== undefined);
   }
 
-  #isFlushed(offset: number): boolean {
-    const { keptWrites, wasCleanlyClosed } = this.#options;
-    return (
-      keptWrites === true || wasCleanlyClosed === true || offset < Math.max(this.#recoveryPoint, this.#listedFlushedTo)
-    );
-  }
-
-  /**
-   * Looks a fault up in the recovery table. Throws CORRUPT_MESSAGE if the log must not be loaded.
-   * @param lastOffset the last offset that the fault affects, if it is known
-   */
+  /** Looks a fault up in the recovery table. Throws CORRUPT_MESSAGE if the log must not be loaded. */
   #decide(fault: LogFault, offset: number, where: string, lastOffset = offset): Exclude<Remedy, 'refuse'> {
-    const { committedOffset = -1, refusesDamage = false } = this.#options;
-    const isFlushed = this.#isFlushed(lastOffset) || lastOffset < this.#durableOffset;
-    const isCommitted = offset <= committedOffset;
-    const remedy = remedyFor(fault, { isFlushed, isCommitted, refusesHoles: refusesDamage });
-    if (remedy === 'refuse') throw this.#refusal(fault, offset, where);
-    return remedy;
-  }
+    const remedy = remedyFor(fault, this.#evidence, offset, lastOffset);
+    if (remedy !== 'refuse') return remedy;
 
-  #refusal(fault: LogFault, offset: number, where: string): KafkaError {
-    const { committedOffset = -1 } = this.#options;
+    const { committedBelow } = this.#evidence;
     const cause = fault.endsWith('tail') ? 'the cause is not an interrupted write' : 'valid records follow';
-    const why = offset <= committedOffset ? `records up to ${committedOffset} were committed` : cause;
-    return new KafkaError('CORRUPT_MESSAGE', `the log is damaged at offset ${offset} (${where}), and ${why}`);
+    const why = offset < committedBelow ? `records up to ${committedBelow - 1} were committed` : cause;
+    throw new KafkaError('CORRUPT_MESSAGE', `the log is damaged at offset ${offset} (${where}), and ${why}`);
   }
 
   async #recover(from: number): Promise<number> {
@@ -716,19 +665,15 @@ class LogLoader {
     limit: number | undefined,
     checkpoint?: SegmentCheckpoint,
   ): Promise<{ nextOffset: number; isCut: boolean }> {
-    const { clock, config, wasCleanlyClosed } = this.#options;
-    // Only a clean shutdown records where the log ended. After a crash, a truncation may explain any gap.
-    const isEndKnown = wasCleanlyClosed && this.#recoveryPoint > 0;
+    const { clock, config } = this.#options;
     const recovery = new SegmentRecovery(segment, {
       clock,
       indexIntervalBytes: config.indexIntervalBytes,
       logStartOffset: this.#logStartOffset,
-      // Apache Kafka's may be from before a truncation.
-      highWatermark: this.#options.manifest === 'outdated' ? 0 : (this.#options.highWatermark ?? 0),
+      evidence: this.#evidence,
       storedEpochOf: (offset) => this.#storedEpochs.epochFor(offset),
       limit,
       nextSegment: limit === undefined ? undefined : this.#segments.get(limit),
-      gapsBelow: isEndKnown ? this.#recoveryPoint : Number.POSITIVE_INFINITY,
       flushedOffset: this.#recoveryPoint,
       checkpoint,
       logger: this.#logger,
@@ -746,23 +691,12 @@ class LogLoader {
   /** Handles an invalid batch. Returns true if the segment was repaired, and false if it must be truncated there. */
   async #repair(segment: Segment, at: DamageAt, limit: number | undefined): Promise<boolean> {
     const found = await findDamage(segment, at, limit);
-    // If the last corrupt range is unflushed, it may be a lost write rather than disk damage, so decide on each range
-    // separately.
-    const isDoubtful = found.length > 1 && !this.#isFlushed(found.at(-1)!.offset);
+    const fault = await faultAt(segment, at.position, found[0]);
     const end = segment.sizeInBytes;
-    const isTorn = found.length === 0 && (await isTornEnd(segment, at.position));
-    const fault = found.length > 0 ? 'invalid batch' : isTorn ? 'torn tail' : 'invalid tail';
-    const where = `byte ${at.position} of ${segment.path('.log')}`;
 
-    // The metadata log and durable logs are flushed with every change, but their offsets are stored only every few seconds.
-    const { refusesDamage = false, config } = this.#options;
-    const isDurable = refusesDamage || config.flushMessages === 1;
-    // The metadata log can start a segment while the previous one is still being flushed, so any of them can be torn.
-    const isTornSegment = refusesDamage && found[0]?.end === end && (await isTornEnd(segment, at.position));
-    const isCorrupt = isDurable && found.length > 0 && !isTornSegment && !(await mayBeUnwritten(segment, found[0]!));
-    if (isCorrupt && refusesDamage) throw this.#refusal(fault, at.offset, where);
-
-    if (isCorrupt || this.#decide(fault, at.offset, where) === 'hole') {
+    if (this.#decide(fault, at.offset, `byte ${at.position} of ${segment.path('.log')}`) === 'hole') {
+      // If the last corrupt range is unflushed, it may be a lost write, so decide on each range separately.
+      const isDoubtful = (found.at(-1)?.offset ?? 0) >= this.#evidence.flushedBelow;
       const parts = isDoubtful ? found.slice(0, 1) : found;
       for (const part of parts.length > 0 ? parts : [{ ...at, end }]) {
         const path = await this.#save(segment, part);

@@ -14,6 +14,7 @@ import { formatPartitionMetadata, PARTITION_METADATA } from './directories/file-
 import { topicIdIn } from './directories/found-logs.ts';
 import type { LogDirectory } from './directories/log-directory.ts';
 import { contentOf } from './directories/log-files.ts';
+import type { DurableLogs } from './directories/log-inventory.ts';
 import type { LogManagerOptions } from './directories/log-manager-options.ts';
 import { isJournalRun } from './directories/salvage-files.ts';
 import { Journal } from './journal/journal.ts';
@@ -165,7 +166,9 @@ export class LogOpener {
       logStartOffset: home.logStart(topicPartition),
       wasCleanlyClosed: home.wasCleanlyClosed,
       keptWrites: home.keptWrites,
-      manifest: home.wasUsedByKafka ? 'outdated' : 'current',
+      wasDurable: isNew || home.inventory.isDurable(partitionName(topicPartition)),
+      wasUsedByKafka: home.wasUsedByKafka,
+      hasManifest: true,
       replayedOffset,
       highWatermark: isNew ? 0 : (home.highWatermark(topicPartition) ?? 0),
       onTruncation: async ({ cleanerOffset, recoveryPoint, highWatermark, logStartOffset }) => {
@@ -210,6 +213,16 @@ export class LogOpener {
     // The log directory may have gone offline while the log was being opened.
     if (home.isOffline) log.takeOffline();
     return log;
+  }
+
+  /** Which of the logs in a log directory are durable now. */
+  durableLogs(home: LogDirectory): DurableLogs {
+    const logs = this.#options.logsIn(home);
+    const durable = logs.filter((log) => log.isDurable);
+    // No topic has an empty name, so this is the config of a new topic.
+    const isDefault = this.#options.configFor('').flushMessages === 1;
+    if (isDefault && durable.length === logs.length) return 'all';
+    return durable.map((log) => partitionName(log.topicPartition)).sort();
   }
 
   /**

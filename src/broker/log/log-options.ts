@@ -65,11 +65,11 @@ export interface LogOptions {
    * batches are served.
    */
   readonly refusesDamage?: boolean;
-  /**
-   * Enables the log's `Manifest`. If it is `outdated`, Apache Kafka has used the log last, so any existing one is
-   * discarded. The metadata log has none, because its snapshots define what it must contain.
-   */
-  readonly manifest?: 'current' | 'outdated';
+  /** Whether the previous process flushed every record before it acknowledged it, whatever `config` says now. */
+  readonly wasDurable?: boolean;
+  readonly wasUsedByKafka?: boolean;
+  /** Enables the log's `Manifest`. The metadata log has none, because its snapshots define what it must contain. */
+  readonly hasManifest?: boolean;
   /** The checkpointed high watermark. The log has had all records below it, although maybe only in the page cache. */
   readonly highWatermark?: number;
   /** The offset up to which the replay of the journal has just flushed the log, so that opening it need not. */

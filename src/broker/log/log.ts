@@ -157,6 +157,16 @@ export class Log {
     return this.#state.flusher.durableOffset;
   }
 
+  /** See `Flusher.isDurable`. */
+  get isDurable(): boolean {
+    return this.#state.flusher.isDurable;
+  }
+
+  /** See `LogOptions.wasDurable`. */
+  get wasDurable(): boolean {
+    return this.#options.wasDurable === true;
+  }
+
   get highWatermark(): number {
     return this.#state.highWatermark;
   }

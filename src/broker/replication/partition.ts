@@ -334,13 +334,13 @@ export class Partition {
   }
 
   /**
-   * Whether a crash cannot have cost this replica a record that it has acknowledged: it flushes them first, and its log
-   * shows no damage.
+   * Whether a crash cannot have cost this replica a record that it has acknowledged: it has flushed them first, also
+   * before the last restart, and its log shows no damage.
    * @param endOffset where a follower's log diverges. A log that has nothing before it may be on a replaced disk.
    */
   isDurableUpTo(endOffset: number): boolean {
-    const { config, hasLostRecords, damagedFrom } = this.log;
-    return config.flushMessages === 1 && !hasLostRecords && damagedFrom === undefined && endOffset > 0;
+    const { wasDurable, isDurable, hasLostRecords, damagedFrom } = this.log;
+    return wasDurable && isDurable && !hasLostRecords && damagedFrom === undefined && endOffset > 0;
   }
 
   /** The last epoch in the log before the current one, or −1 if there is none or the log is damaged. */

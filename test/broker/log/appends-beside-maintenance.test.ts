@@ -55,7 +55,7 @@ async function openOnSlowDisk(config: Partial<LogConfig>) {
       await held.until;
     },
   });
-  const bench = await openLog({ retentionMs: -1, ...config }, { fs, manifest: 'current', isNew: true });
+  const bench = await openLog({ retentionMs: -1, ...config }, { fs, hasManifest: true, isNew: true });
   /** Starts `work`, and blocks it in the given operation. Resolves with a function that lets it finish. */
   async function block(operation: FileOperation, path: RegExp, work: () => Promise<unknown>) {
     await drain();

@@ -41,6 +41,7 @@ export async function openLog(
       topicPartition: { topic: 'orders', partition: 0 },
       topicId: TOPIC_ID,
       config: { ...defaultLogConfig, ...config },
+      wasDurable: config.flushMessages === 1,
       clock,
       logger: silentLogger,
       salvage: new SalvageFiles(fs, '/data').load(),

@@ -80,6 +80,6 @@ it('an epoch without records in the checkpoint does not count against the first 
 it("Apache Kafka's high watermark from before a truncation does not count against the last batch", async () => {
   const bench = await openLog();
   await copy(bench, at(0, 1), at(5, 2));
-  const log = await bench.reopen({ manifest: 'outdated', highWatermark: 2, keptWrites: true });
+  const log = await bench.reopen({ hasManifest: true, wasUsedByKafka: true, highWatermark: 2, keptWrites: true });
   expect(log).toMatchObject({ logEndOffset: 6, hasLostRecords: false });
 });

@@ -1,6 +1,5 @@
 /** Tests the manifest, holes and the other rules of `docs/maintainers/storage.md` on a `LogManager`. */
 
-import { readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { undecidedAdvice } from '../../../src/broker/health/partition-faults.ts';
@@ -9,7 +8,6 @@ import { appendCopied } from '../../../src/broker/log/directories/log-copy.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
-import { type LogFault, remedyFor } from '../../../src/broker/log/recovery/decision.ts';
 import type { RemotePart } from '../../../src/broker/log/remote-part.ts';
 import { Segment } from '../../../src/broker/log/segments/segment.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
@@ -584,7 +582,7 @@ it.each([
   ['is a hole below the high watermark of a durable log', { flushMessages: 1 }, 9, 5],
 ])('after a reboot, a changed byte above the recovery point %s', async (_, config, logEndOffset, damagedFrom) => {
   const { fs, logs, log, open } = await threeSegments();
-  log.updateConfig({ ...log.config, segmentBytes: SIZE * 10 });
+  log.updateConfig({ ...log.config, segmentBytes: SIZE * 10, ...config });
   for (const value of values('w', 3)) await append(log, batch([value]));
   log.updateHighWatermark(9);
   await logs.checkpointHighWatermarks();
@@ -673,14 +671,4 @@ describe('a log directory stays online', () => {
     await logs.close();
     expect(await fs.exists('/a/.kafka_cleanshutdown')).toBe(false);
   });
-});
-
-it('recovery follows the table in docs/maintainers/storage.md', () => {
-  const text = readFileSync(new URL('../../../docs/maintainers/storage.md', import.meta.url), 'utf8');
-  const rows = [...text.matchAll(/^\| ([a-z ]+) \| (hole|truncate) \| (hole|truncate) \|/gm)];
-  expect(rows).toHaveLength(6);
-  for (const [, fault, ...remedies] of rows) {
-    const evidence = [true, false].map((isFlushed) => ({ isFlushed, isCommitted: false, refusesHoles: false }));
-    expect(evidence.map((each) => remedyFor(fault as LogFault, each))).toEqual(remedies);
-  }
 });

@@ -221,7 +221,7 @@ describe('a follower', () => {
 
   it('adopts the leader’s log start offset even if the disk is too full to store it', async () => {
     const partition = (await Replicas.open(2)).get(2);
-    const { log, fs } = await openLog({}, { manifest: 'current' });
+    const { log, fs } = await openLog({}, { hasManifest: true });
     partition.replaceLog(log);
     fs.inject({ operation: 'write', path: /manifest/, code: 'ENOSPC' });
     const records = batch(['a', 'b'], { partitionLeaderEpoch: 1 });

@@ -110,17 +110,17 @@ export class LogDirectory {
     return this.#wasCleanlyClosed;
   }
 
-  /** Whether the last broker to use the directory was Apache Kafka, which ignores the manifests and the inventory. */
+  /** Whether the last broker to use the directory was Apache Kafka. */
   get wasUsedByKafka(): boolean {
     return this.#wasUsedByKafka;
   }
 
   /**
-   * Loads the inventory. If the directory has none that is up to date, it is imported from the high watermark
+   * Loads the inventory. If the directory has none, it is imported from the high watermark
    * checkpoint, which also lists every log.
    */
   loadInventory(topicIdOf: (topic: string) => string | undefined): void {
-    if (!this.#wasUsedByKafka && this.inventory.load()) return;
+    if (this.inventory.load()) return;
     for (const [name, { topic }] of this.#checkpoints.get(HIGH_WATERMARKS)!) {
       const topicId = topic === METADATA_TOPIC ? undefined : topicIdOf(topic);
       if (topicId !== undefined) this.inventory.add(name, topicId);
@@ -129,12 +129,10 @@ export class LogDirectory {
 
   /**
    * Lowers the high watermarks that are beyond the end of their logs, so that the next startup does not find the same
-   * loss again. After Apache Kafka, this write also makes the next startup trust Samsa's own files, so call it once the
-   * logs have discarded their manifests.
+   * loss again. After Apache Kafka, this write also makes the next startup trust Samsa's own files and offsets.
    */
-  async takeOver(logEnds: readonly OffsetEntry[]): Promise<void> {
+  async checkpointLogEnds(logEnds: readonly OffsetEntry[]): Promise<void> {
     const lowered = logEnds.filter((end) => end.offset < (this.highWatermark(end) ?? 0));
-    if (this.#wasUsedByKafka) await this.inventory.save();
     if (this.#wasUsedByKafka || lowered.length > 0) await this.#edit(HIGH_WATERMARKS, byName(lowered));
     this.#wasUsedByKafka = false;
   }

@@ -24,6 +24,7 @@ import type { FutureDirectory, LogDirectory, StrayDirectory } from './log-direct
 import { contentOf, hasRecords, removeLogFiles } from './log-files.ts';
 import type { LogManagerOptions } from './log-manager-options.ts';
 import type { LogRemover } from './log-remover.ts';
+import { takeOverFromKafka } from './take-over.ts';
 
 /** A log that failed to load. Its files are left untouched. */
 export interface UnreadableLog extends LogLocation {
@@ -73,8 +74,17 @@ export class LogDiscovery {
       await this.#completeInventory(home);
       this.#pruneInventory(home);
       const loaded = [...logs.values(), ...futures.all()].filter((held) => held.home === home);
-      await home.takeOver(loaded.map(({ log }) => ({ ...log.topicPartition, offset: log.logEndOffset })));
+      await home.checkpointLogEnds(loaded.map(({ log }) => ({ ...log.topicPartition, offset: log.logEndOffset })));
+      await this.#storeDurability(home);
       await recordSession(fs, home.path);
+    });
+  }
+
+  /** Stores changed flush settings before the first append. A full disk must stay online, so that retention can run. */
+  async #storeDurability(home: LogDirectory): Promise<void> {
+    if (!home.inventory.setDurable(this.#options.opener.durableLogs(home))) return;
+    await home.inventory.save().catch((error: unknown) => {
+      if (!isOutOfSpace(error)) throw error;
     });
   }
 
@@ -111,6 +121,7 @@ export class LogDiscovery {
     salvage.load();
     await replayJournal({ directory: path, fs, logger, salvage, replayedTo, topicName, wasDeleted });
     const { logs, leftovers } = await home.open();
+    if (home.wasUsedByKafka) await takeOverFromKafka(fs, path);
     home.loadInventory((topic) => topicId?.(topic));
     for (const directory of leftovers) {
       tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, home.salvage, logger));

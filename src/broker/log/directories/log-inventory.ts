@@ -6,15 +6,20 @@ import { LOG_INVENTORY } from './file-names.ts';
 /** A log's directory name, such as `orders-0`, and its topic ID. */
 type Entry = readonly [name: string, topicId: string];
 
+/** The names of the logs that flush before they acknowledge; `all` includes those that are not listed yet. */
+export type DurableLogs = 'all' | readonly string[];
+
 /**
  * The `.samsa-logs` file lists the logs that a log directory holds, by topic ID (ADR 0120). Writing it flushes the log
- * directory, so a listed log cannot vanish in a power failure. If one is missing, it was lost.
+ * directory, so a listed log cannot vanish in a power failure. If one is missing, it was lost. The file also says which
+ * logs are durable, because the next startup may have other settings.
  */
 export class LogInventory {
   readonly #fs: FileSystem;
   readonly #path: string;
   readonly #writes = new Mutex();
   #topicIds = new Map<string, string>();
+  #durable: DurableLogs = [];
   #isDirty = true;
 
   constructor(fs: FileSystem, logDir: string) {
@@ -24,8 +29,11 @@ export class LogInventory {
 
   /** Reads the file. Returns false if it is missing or corrupt. */
   load(): boolean {
-    const found = parseChecked<{ logs: Entry[] }>(String(this.#fs.startup.readFile(this.#path) ?? ''));
+    const found = parseChecked<{ logs: Entry[]; durable?: DurableLogs }>(
+      String(this.#fs.startup.readFile(this.#path) ?? ''),
+    );
     this.#topicIds = new Map(found?.logs);
+    this.#durable = found?.durable ?? [];
     this.#isDirty = found === undefined;
     return found !== undefined;
   }
@@ -40,6 +48,18 @@ export class LogInventory {
 
   has(name: string, topicId: string): boolean {
     return this.#topicIds.get(name) === topicId;
+  }
+
+  isDurable(name: string): boolean {
+    return this.#durable === 'all' || this.#durable.includes(name);
+  }
+
+  /** Stores which logs are durable, once `save` is called. Returns whether that has changed. */
+  setDurable(durable: DurableLogs): boolean {
+    const isChanged = JSON.stringify(durable) !== JSON.stringify(this.#durable);
+    this.#durable = durable;
+    this.#isDirty ||= isChanged;
+    return isChanged;
   }
 
   /** Lists a log, once `save` is called. */
@@ -59,7 +79,7 @@ export class LogInventory {
     return this.#writes.run(async () => {
       if (!this.#isDirty) return;
       this.#isDirty = false;
-      await this.#fs.replaceFile(this.#path, formatChecked({ logs: this.entries }));
+      await this.#fs.replaceFile(this.#path, formatChecked({ logs: this.entries, durable: this.#durable }));
     });
   }
 }

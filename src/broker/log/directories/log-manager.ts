@@ -436,6 +436,7 @@ export class LogManager {
     const metadataOffset = applied === undefined || flushed === 0 ? undefined : Math.min(applied, flushed - 1);
     await this.#directories.forEachOnline(async (home) => {
       for (const [name, held] of this.#logs) if (held.home === home) home.inventory.add(name, held.log.topicId);
+      home.inventory.setDurable(this.#opener.durableLogs(home));
       await home.inventory.save();
       await home.writeHighWatermarks(() => {
         const offset = metadataOffset ?? home.highWatermark(METADATA_PARTITION);

@@ -13,6 +13,7 @@ import { batchFault } from '../appends/batch-fault.ts';
 import { MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
 import type { Segment } from '../segments/segment.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
+import type { LogFault } from './decision.ts';
 import { copy, writing } from './salvage.ts';
 
 export interface DamagedPart {
@@ -62,6 +63,16 @@ export async function findDamage(segment: Segment, first: DamageAt, limit: numbe
   return parts;
 }
 
+/**
+ * Names the row of the recovery table for an invalid batch.
+ * @param part the first range that `findDamage` has returned for it, if any
+ */
+export async function faultAt(segment: Segment, position: number, part: DamagedPart | undefined): Promise<LogFault> {
+  if (part === undefined) return (await isTornEnd(segment, position)) ? 'torn tail' : 'invalid tail';
+  if (await mayBeUnwritten(segment, part)) return 'unwritten batch';
+  return part.end === segment.sizeInBytes && (await isTornEnd(segment, position)) ? 'torn segment' : 'invalid batch';
+}
+
 /** Finds the end of the run of valid batches that starts at `from`. */
 async function walkValid(segment: Segment, from: DamageAt): Promise<DamageAt> {
   let end = from;
@@ -84,7 +95,7 @@ async function walkValid(segment: Segment, from: DamageAt): Promise<DamageAt> {
  * length exceeds the remaining bytes. If those bytes match the checksum, the batch is complete and only its length
  * field is corrupt.
  */
-export async function isTornEnd(segment: Segment, position: number): Promise<boolean> {
+async function isTornEnd(segment: Segment, position: number): Promise<boolean> {
   const left = segment.sizeInBytes - position;
   if (left < BATCH_HEADER_BYTES) return true;
   const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
@@ -106,11 +117,13 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
  * Whether a power failure can explain the first batch of a corrupt range. A write that never reached the disk reads as
  * zeros: at the start of the batch, in a whole sector, or at its end.
  */
-export async function mayBeUnwritten(segment: Segment, { position, end, offset }: DamagedPart): Promise<boolean> {
+async function mayBeUnwritten(segment: Segment, { position, end, offset }: DamagedPart): Promise<boolean> {
   const range = Buffer.allocUnsafe(end - position);
   await segment.readInto(range, position);
   if (range.length < BATCH_HEADER_BYTES) return true;
-  const { baseOffset, sizeInBytes } = new BatchView(range);
+  const { sizeInBytes } = new BatchView(range);
+  // With a corrupt magic byte, `BatchView.baseOffset` would try to decompress a legacy message.
+  const baseOffset = readInt64(range, 0);
   const bytes = sizeInBytes < BATCH_HEADER_BYTES ? range : range.subarray(0, sizeInBytes);
   const isBlank = (part: Buffer): boolean => part.every((byte) => byte === 0);
   const head = bytes.subarray(0, Math.min(LENGTH, SECTOR_BYTES - (position % SECTOR_BYTES)));

@@ -1,8 +1,13 @@
 /** The table that decides what recovery does about each fault in a log. `docs/maintainers/storage.md` explains it. */
+import type { Evidence } from './evidence.ts';
 
 export type LogFault =
   /** An invalid batch that is followed by valid ones. */
   | 'invalid batch'
+  /** The same, but with the zeros that a lost write leaves. */
+  | 'unwritten batch'
+  /** A segment ends in the middle of a batch, although a later one exists. */
+  | 'torn segment'
   /** Offsets that no segment has, although a later segment exists. */
   | 'gap'
   /** A segment that the manifest lists is missing or too short, and is not among the oldest (see `MissingHead`). */
@@ -22,27 +27,30 @@ export type Remedy =
   /** Fails to load the log, and changes nothing. */
   | 'refuse';
 
-export interface Evidence {
-  /** Whether no write at this offset can have been lost: it was flushed, or the page cache has survived. */
-  readonly isFlushed: boolean;
-  /**
-   * Whether the offset is known to be committed. Only set for the metadata log, which must never lose such a record.
-   */
-  readonly isCommitted: boolean;
-  /** Whether the log is useless with a hole, as the metadata log is. */
-  readonly refusesHoles: boolean;
-}
+type Row = readonly [flushed: Remedy, durable: Remedy, buffered: Remedy, flushedMetadata: Remedy, metadata: Remedy];
 
-const TABLE: Readonly<Record<LogFault, { readonly flushed: Remedy; readonly unflushed: Remedy }>> = {
-  'invalid batch': { flushed: 'hole', unflushed: 'truncate' },
-  gap: { flushed: 'hole', unflushed: 'truncate' },
-  'missing segment': { flushed: 'hole', unflushed: 'hole' },
-  'torn tail': { flushed: 'truncate', unflushed: 'truncate' },
-  'invalid tail': { flushed: 'hole', unflushed: 'truncate' },
-  'short tail': { flushed: 'hole', unflushed: 'hole' },
+/**
+ * Durable logs and the metadata log flush every write, but store their offsets only every few seconds. So a fault that
+ * no lost write can cause is damage even above `flushedBelow`. Only the metadata log starts a segment while the previous
+ * one is still being flushed, and it is useless with a hole.
+ */
+// biome-ignore format: a table
+const TABLE: Readonly<Record<LogFault, Row>> = {
+  //                  flushed     durable     buffered    flushed metadata, other metadata
+  'invalid batch':   ['hole',     'hole',     'truncate', 'refuse',   'refuse'],
+  'unwritten batch': ['hole',     'truncate', 'truncate', 'refuse',   'truncate'],
+  'torn segment':    ['hole',     'hole',     'truncate', 'refuse',   'truncate'],
+  gap:               ['hole',     'truncate', 'truncate', 'refuse',   'truncate'],
+  'missing segment': ['hole',     'hole',     'hole',     'refuse',   'refuse'],
+  'torn tail':       ['truncate', 'truncate', 'truncate', 'truncate', 'truncate'],
+  'invalid tail':    ['hole',     'truncate', 'truncate', 'refuse',   'truncate'],
+  'short tail':      ['hole',     'hole',     'hole',     'refuse',   'refuse'],
 };
 
-export function remedyFor(fault: LogFault, { isFlushed, isCommitted, refusesHoles }: Evidence): Remedy {
-  const remedy = TABLE[fault][isFlushed ? 'flushed' : 'unflushed'];
-  return isCommitted || (refusesHoles && remedy === 'hole') ? 'refuse' : remedy;
+/** @param lastOffset the last offset that the fault affects, if it is known */
+export function remedyFor(fault: LogFault, evidence: Evidence, offset: number, lastOffset = offset): Remedy {
+  if (offset < evidence.committedBelow) return 'refuse';
+  const [flushed, durable, buffered, flushedMetadata, metadata] = TABLE[fault];
+  if (lastOffset >= evidence.flushedBelow) return { durable, buffered, metadata }[evidence.log];
+  return evidence.log === 'metadata' ? flushedMetadata : flushed;
 }

@@ -70,15 +70,6 @@ export class Manifest {
     else this.#facts = name === MANIFEST ? facts : { ...facts, segments: [] };
   }
 
-  /** Removes the file, because Apache Kafka has changed the log without updating it. */
-  async discard(names: readonly string[]): Promise<void> {
-    const { fs, directory } = this.#storage;
-    this.#facts = undefined;
-    const found = [MANIFEST, OUTDATED_MANIFEST].filter((name) => names.includes(name));
-    for (const name of found) await fs.remove(this.#pathOf(name));
-    if (found.length > 0) await fs.syncDirectory(directory);
-  }
-
   has(facts: LogFacts): boolean {
     return !this.isMissing && formatChecked(facts) === formatChecked(this.#facts!);
   }

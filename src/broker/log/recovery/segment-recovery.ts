@@ -13,6 +13,7 @@ import type { Segment } from '../segments/segment.ts';
 import { TimeIndex, type TimestampOffset } from '../segments/time-index.ts';
 import { TransactionIndex } from '../segments/transaction-index.ts';
 import type { DamageAt } from './damage.ts';
+import type { Evidence } from './evidence.ts';
 import type { SegmentCheckpoint } from './segment-checkpoint.ts';
 
 export interface SegmentRecoveryOptions {
@@ -24,13 +25,10 @@ export interface SegmentRecoveryOptions {
   /** The epochs in the checkpoint file. They are complete for the sealed segments below `flushedOffset`. */
   readonly storedEpochOf: EpochOf;
   readonly logStartOffset: number;
-  /** The checkpointed high watermark. */
-  readonly highWatermark: number;
+  readonly evidence: Evidence;
   /** The base offset of the next segment, or undefined if this is the last segment. */
   readonly limit: number | undefined;
   readonly nextSegment: Segment | undefined;
-  /** Below this offset, a gap before the log's last batch is attributed to compaction or truncation. */
-  readonly gapsBelow: number;
   /** The recovery point. The batches above it may exist only in the page cache. */
   readonly flushedOffset: number;
   /** If given, only the batches after it are validated. */
@@ -188,13 +186,14 @@ export class SegmentRecovery {
    */
   #offsetFault({ baseOffset, lastOffset }: BatchView, next: BatchView | undefined): string | undefined {
     const { offset } = this.#end;
-    const { limit = Number.POSITIVE_INFINITY, gapsBelow, highWatermark, logStartOffset } = this.#options;
+    const { limit = Number.POSITIVE_INFINITY, evidence, logStartOffset } = this.#options;
+    const { cleanEnd = Number.POSITIVE_INFINITY, highWatermark } = evidence;
     if (lastOffset >= limit) return `last offset ${lastOffset}, but the next segment starts at ${limit}`;
     if (baseOffset === offset) return undefined;
     const isLast = next === undefined && this.#options.limit === undefined;
     // Without the gap, the batch would end exactly at the high watermark.
     const hasMoved = offset + lastOffset - baseOffset + 1 === highWatermark && highWatermark > logStartOffset;
-    if (isLast && (lastOffset >= gapsBelow || hasMoved)) {
+    if (isLast && (lastOffset >= cleanEnd || hasMoved)) {
       return `base offset ${baseOffset}, but the next offset is ${offset}`;
     }
     const isContradicted = next !== undefined && next.baseOffset >= offset && next.baseOffset <= lastOffset;
@@ -204,8 +203,18 @@ export class SegmentRecovery {
   }
 
   /**
-   * The checksum does not cover the leader epoch either. It is corrupt if no neighbour shares it, and either the
-   * checkpoint has another, or it breaks the ascending order of the epochs around it.
+   * The checksum does not cover the leader epoch either, so the batches before and after it and the epoch checkpoint
+   * must vouch for it. The first row that applies decides, here for a batch with the epoch 6:
+   *
+   *   before  after  checkpoint                       verdict
+   *   6       any    any                              valid: a neighbour has the same epoch
+   *   any     6      any                              valid, likewise
+   *   any     any    6 starts with this batch         valid, even after an 8: copied segments restart their epochs
+   *   8       any    any                              corrupt: epochs never descend
+   *   4       4      none here, 4 for the next batch  valid: when epochs restart, the checkpoint drops the higher ones
+   *   4       5      any                              corrupt: only this batch breaks the order
+   *   4       7      5, in a flushed, sealed segment  corrupt: the checkpoint is complete there
+   *   4       2      anything else                    valid: the next batch is judged in its turn
    */
   #epochFault(batch: BatchView, next: BatchView | undefined): string | undefined {
     const { epochs, storedEpochOf, limit, flushedOffset } = this.#options;
@@ -217,7 +226,6 @@ export class SegmentRecovery {
       isWitness && next.partitionLeaderEpoch !== NO_PARTITION_LEADER_EPOCH ? next.partitionLeaderEpoch : undefined;
     if (epoch === after) return undefined;
 
-    // The epochs of segments that were copied into a new topic start again, and the checkpoint drops the higher ones.
     const stored = storedEpochOf(baseOffset);
     if (stored === epoch && storedEpochOf(baseOffset - 1) !== epoch) return undefined;
     const isDropped = stored === undefined && after !== undefined && storedEpochOf(next!.baseOffset) === after;
