@@ -109,6 +109,9 @@ interface Roll {
   readonly rollOffset: number;
 }
 
+/** What an append needs before it can be staged: a new segment, its preparation, or a search for its original. */
+type Prerequisite = Roll | 'wait' | 'recall';
+
 const MAX_WRITE_BYTES = 1024 ** 2;
 /** Each write of a durable log costs a flush, so it takes more of the waiting batches. */
 const MAX_DURABLE_WRITE_BYTES = 8 * 1024 ** 2;
@@ -186,8 +189,12 @@ export class Appender {
   }
 
   /**
-   * Stages and writes pending appends. Client appends that have to wait for a preparation move to `waiting`.
-   * Returns undefined if it completed synchronously.
+   * Stages appends in order, and writes them together. Returns undefined if it completed synchronously.
+   *
+   * Take the appends A to E, where B is being decompressed, and D does not fit into the segment. A is staged. B moves to
+   * `waiting`, and so would later client appends that must not overtake it. C is staged. D needs a roll, and staged
+   * batches belong to the old segment, so A and C are written first. After the roll, this method is called again with D
+   * and E. B comes back in a call of its own.
    */
   appendAll(appends: PendingAppend[]): Promise<void> | undefined {
     let from = 0;
@@ -215,21 +222,8 @@ export class Appender {
       }
 
       const result = this.#stage(pending, nowMs);
-      if (result === 'wait') {
-        // A client's batch has only now turned out to need preparation, and an executor without threads has already
-        // done that work in this event loop iteration. A coordinator relies on the order of its appends and tasks, so the queue waits.
-        const pause = pending.source.origin === 'client' ? nextIteration(this.#clock) : pending.preparation?.done;
-        return Promise.all([this.#write(staged, stagedBytes), pause]).then(() => this.appendAll(appends.slice(from)));
-      }
-      if (result === 'recall') {
-        const rest = appends.slice(from);
-        const recall = () => this.#recall(rest);
-        return this.#write(staged, stagedBytes)?.then(recall) ?? recall();
-      }
-      if (result !== undefined && 'rollOffset' in result) {
-        const rest = appends.slice(from);
-        const roll = () => this.#roll(result, rest);
-        return this.#write(staged, stagedBytes)?.then(roll) ?? roll();
+      if (typeof result === 'string' || (result !== undefined && 'rollOffset' in result)) {
+        return this.#resume(appends.slice(from), result, this.#write(staged, stagedBytes));
       }
 
       from++;
@@ -247,12 +241,25 @@ export class Appender {
     return this.#write(staged, stagedBytes);
   }
 
-  /**
-   * Validates an append, assigns its offsets and updates the log state. Returns a `Roll` if a new segment must be
-   * started first, `wait` if its preparation must finish first, `recall` if the log must be searched for its original
-   * first, or `undefined` if it was rejected.
-   */
-  #stage(pending: PendingAppend, nowMs: number): StagedAppend | Roll | 'wait' | 'recall' | undefined {
+  /** Continues with `rest` once the earlier appends are written, and its first append has its prerequisite. */
+  #resume(rest: PendingAppend[], needs: Prerequisite, writing: Promise<void> | undefined): Promise<void> | undefined {
+    if (needs === 'wait') {
+      // A client's batch has only now turned out to need preparation, which may have used up this event loop iteration.
+      // A coordinator relies on the order of its appends and tasks, so the whole queue waits for its preparation.
+      const { source, preparation } = rest[0]!;
+      const pause = source.origin === 'client' ? nextIteration(this.#clock) : preparation?.done;
+      return Promise.all([writing, pause]).then(() => this.appendAll(rest));
+    }
+
+    const log = this.#log;
+    const step = () => (needs === 'recall' ? recallBatches(log.producers, log.segments) : log.roll(needs.rollOffset));
+    const resume = () =>
+      this.#queue.afterChange(() => (log.life === 'open' ? this.#after(step(), rest) : this.appendAll(rest)));
+    return writing?.then(resume) ?? resume();
+  }
+
+  /** Validates an append, assigns its offsets and updates the log state. Returns `undefined` if it was rejected. */
+  #stage(pending: PendingAppend, nowMs: number): StagedAppend | Prerequisite | undefined {
     try {
       const { source } = pending;
       this.#checkEpoch(pending);
@@ -279,7 +286,7 @@ export class Appender {
   }
 
   /** Follows the steps of Kafka's `UnifiedLog.append`: validate, deduplicate, roll, assign offsets. */
-  #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | Roll | 'wait' | 'recall' {
+  #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | Prerequisite {
     const validated = this.#validate(pending, leader, nowMs);
     if (validated === 'wait') return 'wait';
     const { records, scheduled, found, isStamped } = validated;
@@ -592,19 +599,6 @@ export class Appender {
     } catch (error) {
       this.#log.onListenerError(error);
     }
-  }
-
-  #roll({ rollOffset }: Roll, rest: PendingAppend[]): Promise<void> | undefined {
-    return this.#queue.afterChange(() =>
-      this.#log.life === 'open' ? this.#after(this.#log.roll(rollOffset), rest) : this.appendAll(rest),
-    );
-  }
-
-  #recall(rest: PendingAppend[]): Promise<void> | undefined {
-    const log = this.#log;
-    return this.#queue.afterChange(() =>
-      log.life === 'open' ? this.#after(recallBatches(log.producers, log.segments), rest) : this.appendAll(rest),
-    );
   }
 
   /**
