@@ -708,6 +708,13 @@ const load: Suites = {
     tier: 'gate',
     files: ['load/garbage.test.ts'],
   },
+  'short-lived-producers': {
+    does: 'a million idempotent producers on a heap of 256 MB, beside a steady one; `-- --producers N --partitions N`',
+    tier: 'nightly',
+    files: ['load/short-lived-producers.test.ts'],
+    short: '--producers 100000',
+    isAlone: true,
+  },
   churn: {
     does: '120 minutes of steady traffic and short-lived topics, groups, queues and clients; memory and file descriptors level off; `-- --minutes N`',
     tier: 'nightly',
