@@ -4,8 +4,10 @@ import { ErrorCode } from '../../protocol/errors.ts';
 import { ACCEPT_LOSS } from '../../protocol/samsa/schema/accept-loss.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
+import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import * as api from '../support/apis.ts';
-import { LOG_DIR, SOON_MS } from './broker-cluster.ts';
+import { LOG_DIR, SOON_MS, UNFLUSHED } from './broker-cluster.ts';
+import { intactBatches } from './cluster/replica-watch.ts';
 import { ObservedCluster, ORDERS } from './observed-cluster.ts';
 import { offline } from './storage/damage.ts';
 
@@ -101,6 +103,23 @@ it('a consumer waits for the leader to check its position, and a tool gets the s
   expect(response.errorCode).toBe(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
   expect((await world.finish(committedOffsets(world.client, 'billing', null))).get('orders-0')?.offset).toBe(3);
   world.start(three!);
+  expect(await committed(world)).toBe(1);
+});
+
+it('a group is rewound if the node that has lost records returns as a durable one', async () => {
+  const before = await ObservedCluster.start([1], { ...SETTINGS, ...UNFLUSHED });
+  await before.produce('a', 'b', 'c');
+  await before.finish(commitOffsets(before.client, 'billing', [{ ...ORDERS, offset: 3 }]));
+  const machine = before.machines[0]!;
+  machine.kill();
+  const disk = new MemoryFileSystem({ now: () => 0 });
+  disk.copyFrom(machine.disk);
+  await disk.writeFile(`${LOG_DIR}/orders-0/${'0'.repeat(20)}.log`, intactBatches(disk, 'orders-0')[0]!.bytes());
+  await disk.remove(`${LOG_DIR}/.disk-session`);
+
+  const world = new ObservedCluster(1);
+  await world.boot([1], [1], SETTINGS, new Map([[1, disk]]));
+  await world.produce('d', 'e', 'f');
   expect(await committed(world)).toBe(1);
 });
 
