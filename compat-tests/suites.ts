@@ -76,6 +76,11 @@ const clients: Suites = {
     tier: 'gate',
     files: ['clients/matrix.test.ts'],
   },
+  'forgotten-producers': {
+    does: 'the idempotent and transactional producers of every client continue after the broker has forgotten them',
+    tier: 'nightly',
+    files: ['clients/forgotten-producers.test.ts'],
+  },
   tls: {
     does: 'kafkajs over TLS, with server and client certificates',
     tier: 'gate',
