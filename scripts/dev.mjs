@@ -2,4 +2,4 @@
 import { ensureBuilt } from './common/bootstrap.mjs';
 
 await ensureBuilt({ assetsOnly: true });
-await import('../src/cli/main.ts');
+await (await import('../src/cli/main.ts')).finished;

@@ -1,15 +1,17 @@
 /**
- * Builds `dist/`. The code that the broker needs at startup is built as ES modules with shared chunks. Each chunk takes
- * half a millisecond to load, so the other commands and the worker threads are built separately; building them together
- * would split the broker into more chunks. Each importable entry point is also built as a single CommonJS file.
- * Packages in `dependencies` are loaded from node_modules. Packages
- * in `devDependencies` are copied to `dist/libraries/` if the code imports them (ADR 0049).
+ * Builds `dist/`. The library and the commands that start a broker are CommonJS files with shared chunks, which are
+ * loaded through the code cache (ADR 0242). Each chunk takes time to load, so the other commands and the worker threads
+ * are built separately; building them together would split the broker into more chunks. For bundlers, the entry points
+ * without a broker are also built as ES modules. Packages in `dependencies` are loaded from node_modules. Packages in
+ * `devDependencies` are copied to `dist/libraries/` if the code imports them (ADR 0049).
  */
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { NODE_VERSIONS, root, SHIPPED_NODE_MAJOR } from '../common/project.mjs';
+import { asCommonJs } from './common-js.mjs';
 import { buildConsole } from './console.mjs';
+import { command, facade, libraryFacade, libraryLoader } from './entry-files.mjs';
 import { refreshIndexes } from './indexes.mjs';
 import { withLibraries } from './libraries.mjs';
 import { packagesOf, writeNotices } from './packages.mjs';
@@ -50,10 +52,10 @@ const startApart = {
   name: 'start-apart',
   setup(build) {
     build.onResolve({ filter: /^\.\/start\.ts$/ }, ({ resolveDir }) =>
-      resolveDir.endsWith(join('src', 'cli')) ? { path: './start.js', external: true } : undefined,
+      resolveDir.endsWith(join('src', 'cli')) ? { path: './start.cjs', external: true } : undefined,
     );
     // `samsa chaos` imports it from dist/chunks/.
-    build.onResolve({ filter: /\/test-mode\.ts$/ }, () => ({ path: '../cli/test-mode.js', external: true }));
+    build.onResolve({ filter: /\/test-mode\.ts$/ }, () => ({ path: '../cli/test-mode.cjs', external: true }));
   },
 };
 
@@ -90,7 +92,6 @@ const brokerChunks = onTopOf([
 ]);
 
 const commandChunks = onTopOf([
-  [/\/node-options\.ts$/, null],
   [/\/(actions|commands|dump-log|format|help|start-nodes|wire)\.ts$/, 'src/cli/node-options.ts'],
   [/./, 'src/cli/commands/actions.ts'],
 ]);
@@ -128,17 +129,8 @@ const settings = {
 
 const chunks = { ...settings, chunkNames: 'chunks/[name]-[hash]', splitting: true };
 
-/** @type {typeof settings} */
-const commonJs = {
-  ...settings,
-  format: 'cjs',
-  // Turn dynamic imports into `require` calls, because Jest's sandbox supports `import()` only when Node is started
-  // with an extra flag.
-  supported: { 'dynamic-import': false },
-  outExtension: { '.js': '.cjs' },
-  define: { 'import.meta.url': 'moduleUrl' },
-  banner: { js: `${inLibrary}\nconst moduleUrl = require('node:url').pathToFileURL(__filename).href;` },
-};
+/** `asCommonJs` converts these files after the build. */
+const commonJs = { ...chunks, outExtension: { '.js': '.cjs' } };
 
 /**
  * Escapes non-ASCII characters, which esbuild leaves in comments. A single `µ` makes V8 store the whole file with two
@@ -172,44 +164,67 @@ const workerBuilds = [
   { ...chunks, entryPoints: { 'samsa-sandbox': 'src/sandbox-worker.ts' } },
 ];
 
+const { index: library, ...subpaths } = entries;
+
 /** @type {(typeof settings)[]} */
 const entryBuilds = [
   {
-    ...chunks,
-    entryPoints: { ...entries, 'cli/start': 'src/cli/start.ts', 'cli/test-mode': 'src/cli/test-mode/test-mode.ts' },
+    ...commonJs,
+    entryPoints: {
+      library,
+      ...subpaths,
+      'cli/start': 'src/cli/start.ts',
+      'cli/test-mode': 'src/cli/test-mode/test-mode.ts',
+    },
     plugins: [neededAtOnce, brokerChunks],
     banner: { js: inLibrary },
   },
   {
-    ...chunks,
+    ...commonJs,
     entryPoints: { 'cli/main': 'src/cli/main.ts' },
     plugins: [neededAtOnce, startApart, commandChunks],
-    banner: { js: inCommand },
   },
-  { ...commonJs, entryPoints: entries },
+  { ...commonJs, entryPoints: { 'code-cache': 'src/common/platform/code-cache.ts' } },
+  {
+    ...chunks,
+    entryPoints: Object.entries(subpaths).map(([name, source]) => ({ in: source, out: `${dirname(name)}/module` })),
+    banner: { js: inLibrary },
+  },
 ];
+
+/** @param {import('esbuild').Metafile['outputs']} outputs */
+function writeEntryFiles(outputs) {
+  /** @param {string} name */
+  const exportsOf = (name) => outputs[`dist/${name}.cjs`]?.exports ?? [];
+  const files = {
+    'index.cjs': libraryLoader,
+    'index.js': libraryFacade(exportsOf('library')),
+    ...Object.fromEntries(Object.keys(subpaths).map((name) => [`${name}.js`, facade(exportsOf(name))])),
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(root, 'dist', name), `${inLibrary}\n${text}`);
+  writeFileSync(join(root, 'dist/cli/main.js'), `#!/usr/bin/env node\n${inCommand}\n${command}`, { mode: 0o755 });
+}
 
 /** @param {{ assetsOnly: boolean }} options */
 export async function build({ assetsOnly }) {
   refreshIndexes();
   const esbuild = await import('esbuild');
-  rmSync(join(root, 'dist'), { recursive: true, force: true });
+  for (const name of ['dist', '.compile-cache']) rmSync(join(root, name), { recursive: true, force: true });
   const [ofConsole, ...builds] = await Promise.all([
     buildConsole(esbuild),
     ...[...(assetsOnly ? [] : entryBuilds), ...workerBuilds].map((options) => esbuild.build(options)),
   ]);
-  const built = builds.flatMap(({ outputFiles }) => outputFiles);
+  const built = await Promise.all(
+    builds
+      .flatMap(({ outputFiles }) => outputFiles)
+      .map(async ({ path, text }) => ({ path, text: path.endsWith('.cjs') ? await asCommonJs(esbuild, text) : text })),
+  );
   const { outputs, packages } = await withLibraries(esbuild, built);
   for (const { path, text } of outputs) {
     mkdirSync(dirname(path), { recursive: true });
-    let code = withoutDocComments(path.endsWith('.cjs') ? text : withLazyBuiltins(text));
-    // These files are a second copy of the code, and a quarter of the package. Stack traces keep the names of classes,
-    // public methods and top-level functions.
-    if (path.endsWith('.cjs')) {
-      ({ code } = await esbuild.transform(code, { minifyWhitespace: true, minifyIdentifiers: true, lineLimit: 200 }));
-    }
-    writeFileSync(path, inAscii(code), { mode: text.startsWith('#!') ? 0o755 : 0o644 });
+    writeFileSync(path, inAscii(withoutDocComments(withLazyBuiltins(text))));
   }
+  if (!assetsOnly) writeEntryFiles(Object.assign({}, ...builds.map(({ metafile }) => metafile.outputs)));
   copyFileSync(join(root, 'src/services/init/init.schema.json'), join(root, 'dist/init.schema.json'));
   const inlined = packagesOf(builds.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   writeNotices([...ofConsole, ...packages, ...inlined]);

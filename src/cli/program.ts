@@ -1,19 +1,17 @@
 /** Declares the commands of `samsa`. Their implementations are loaded lazily. */
-import type { Command as CommandType } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import packageJson from '../../package.json' with { type: 'json' };
 import { tuneEngine, tuneEngineLater } from '../common/platform/tune-engine.ts';
-import { flushCompileCache } from './compile-cache.ts';
 import { addDumpLogCommand } from './dump-log/command.ts';
 import { ExitCode } from './exit-code.ts';
 import type { FormatArguments } from './format.ts';
+import { collect, DATA_DIR, environmentOf, FROM_ENV, HTTP_PORT, PORT, settingsOf } from './node-options.ts';
 
 // The time at which the command started. Measurements from this point include Node.js's own startup time, but not
 // anything else that ran earlier in the same process. Bun and Deno do not provide `performance.nodeTiming`.
 const startedMs = performance.now() - (performance.nodeTiming?.bootstrapComplete ?? performance.now());
 // Read the parent process ID as early as possible, because it changes if the parent exits.
 const parentAtStart = process.ppid;
-const { Command, InvalidArgumentError, Option } = await import('commander');
-const { collect, DATA_DIR, environmentOf, FROM_ENV, HTTP_PORT, PORT, settingsOf } = await import('./node-options.ts');
 
 const COMPLETION_COMMANDS = ['completion', 'complete'];
 
@@ -81,7 +79,7 @@ export function withDefaultCommand(args: readonly string[]): string[] {
  * fast.
  * @param args the result of `withDefaultCommand`
  */
-export async function createProgram(args: readonly string[]): Promise<CommandType> {
+export async function createProgram(args: readonly string[]): Promise<Command> {
   const program = new Command('samsa')
     .description(`${packageJson.description}\n\n${PLAIN_OR_START}`)
     .version(packageJson.version)
@@ -118,7 +116,7 @@ export async function createProgram(args: readonly string[]): Promise<CommandTyp
   return program;
 }
 
-function addStartCommand(program: CommandType): void {
+function addStartCommand(program: Command): void {
   program
     .command('start')
     .summary('start a broker, or a cluster of brokers')
@@ -158,7 +156,7 @@ function addStartCommand(program: CommandType): void {
     .action(runStartCommand);
 }
 
-async function runStartCommand(file: string | undefined, options: StartArguments, command: CommandType): Promise<void> {
+async function runStartCommand(file: string | undefined, options: StartArguments, command: Command): Promise<void> {
   if (options.durable !== undefined) options.set = collect(options.durable ? DURABLE : NOT_DURABLE, options.set);
   // A closed terminal or a full disk must not crash the broker.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
@@ -196,11 +194,7 @@ function commonStartOptions(file: string | undefined, options: StartArguments) {
 }
 
 /** Runs `samsa start --test` until it stops, and returns the exit code. */
-async function runTestCluster(
-  common: CommonStartOptions,
-  options: StartArguments,
-  command: CommandType,
-): Promise<number> {
+async function runTestCluster(common: CommonStartOptions, options: StartArguments, command: Command): Promise<number> {
   if (options.dataDir !== undefined) {
     command.error(
       'error: test mode discards its data, so it takes no --data-dir; for files on disk, use --storage temporary',
@@ -251,7 +245,7 @@ async function runSingleNode(common: CommonStartOptions, isSupervised: boolean):
   });
 }
 
-function addFileCommands(program: CommandType): void {
+function addFileCommands(program: Command): void {
   storageCommand(program, 'format')
     .description("format a node's data directories, with the options of kafka-storage format")
     .option(...PORT)
@@ -296,12 +290,11 @@ function addFileCommands(program: CommandType): void {
 }
 
 function whenReady(): void {
-  flushCompileCache();
-  // The container image's health check waits for this message (`deploy/image/entrypoint.mjs`).
+  // The code cache and the container image's health check (`deploy/image/entrypoint.mjs`) wait for this message.
   process.getBuiltinModule('node:diagnostics_channel').channel('samsa:ready').publish({});
 }
 
-function storageCommand(program: CommandType, name: string) {
+function storageCommand(program: Command, name: string) {
   return program
     .command(name)
     .argument('[server.properties]', FILE_HELP)

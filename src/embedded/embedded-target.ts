@@ -23,6 +23,7 @@ import { checkDrained, type JobCounts } from '../client/share/job-counts.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
 import { Mutex } from '../common/async/mutex.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
+import { saveCompiledCode } from '../common/platform/save-code.ts';
 import type { DecodedMessage as JsonMessage } from '../services/schema-registry/wire.ts';
 import type { ClusterBroker } from './cluster/cluster-node.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
@@ -248,7 +249,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   #close(): Promise<void> {
     this.#endWork();
     this.#parts.consumers.close();
-    return this.shutDown(this.#resets.settled());
+    return this.shutDown(this.#resets.settled()).then(saveCompiledCode);
   }
 
   /** Ends all streams, queues, transactions and faults, before the data is deleted. */

@@ -67,8 +67,16 @@ test('the built code imports only modules that are installed with the package', 
   );
   expect(imported).toContain('@node-rs/crc32');
   const isThere = (name: string): boolean =>
-    isBuiltin(name) || name.startsWith('samsa-kafka/libraries/') || name in packageJson.dependencies;
+    isBuiltin(name) || /^samsa-kafka($|\/libraries\/)/.test(name) || name in packageJson.dependencies;
   expect([...new Set(imported)].filter((name) => !isThere(name))).toEqual([]);
+});
+
+// Chunks copy what they import from each other once, so an importer would not see a later value.
+test('no module exports a variable that can change', () => {
+  const files = ['src', 'protocol'].flatMap((folder) =>
+    readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
+  );
+  expect(files.filter((file) => file.endsWith('.ts') && /^export (let|var) /m.test(read(file)))).toEqual([]);
 });
 
 const subpaths = readdirSync(join(root, 'dist')).filter((name) => existsSync(join(root, 'dist', name, 'index.js')));
@@ -78,7 +86,7 @@ const subpaths = readdirSync(join(root, 'dist')).filter((name) => existsSync(joi
 test.for(subpaths)('a bundler cannot reach a native package from samsa-kafka/%s', async (name) => {
   const { metafile } = await build({
     absWorkingDir: root,
-    entryPoints: [`dist/${name}/index.js`, `dist/${name}/index.cjs`],
+    entryPoints: ['index.js', 'index.cjs', 'module.js'].map((file) => `dist/${name}/${file}`),
     outdir: 'unused',
     entryNames: '[hash]',
     bundle: true,

@@ -1,6 +1,6 @@
 /** Keeps the start fast by checking what the built package loads and caches, instead of timing it (ADR 0242). */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -29,7 +29,7 @@ const PRELUDE = `
     process.kill(process.pid, 'SIGKILL');
   }`;
 const TEST_MODE = `
-  builtin('node:diagnostics_channel').subscribe('samsa:ready', report);
+  builtin('node:diagnostics_channel').subscribe('samsa:ready', () => queueMicrotask(report));
   process.argv.push('start', '--test');
   await import('./dist/cli/main.js');`;
 const LIBRARY = `
@@ -81,16 +81,20 @@ const PRINT_FLAGS = `
   builtin('node:v8').setFlagsFromString = (flag) => builtin('node:fs').writeSync(2, flag + '\\n');
   builtin('node:module').syncBuiltinESMExports();`;
 
-test('a start of over a second sets no V8 flag, which would invalidate the compile cache', async () => {
+test('a start of over a second sets no V8 flag, which would invalidate the code cache', async () => {
   const slowDisk = `
-    builtin('node:module').registerHooks({
-      load(url, context, next) {
-        if (url.endsWith('/cli/test-mode.js')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
-        return next(url, context);
-      },
-    });`;
+    const { readFileSync } = builtin('node:fs');
+    builtin('node:fs').readFileSync = (file, ...options) => {
+      if (String(file).endsWith('test-mode.cjs')) {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+        builtin('node:fs').writeSync(2, 'slow\\n');
+      }
+      return readFileSync(file, ...options);
+    };`;
 
-  expect((await run(PRINT_FLAGS + slowDisk + TEST_MODE)).stderr).not.toMatch(/^--/m);
+  const { stderr } = await run(PRINT_FLAGS + slowDisk + TEST_MODE);
+  expect(stderr).toMatch(/^slow$/m);
+  expect(stderr).not.toMatch(/^--/m);
 });
 
 test('a test broker that keeps running tunes the collector', async () => {
@@ -111,8 +115,53 @@ test('the CLI sets no variable that the applications under `samsa chaos` would i
   expect(reports.testMode.changedVariables).toEqual([]);
 });
 
-test('a killed test broker leaves a compile cache for the next one', async () => {
-  const { cache, stderr } = await run(TEST_MODE, { NODE_DEBUG_NATIVE: 'COMPILE_CACHE' });
-  expect(cache).toContain(join(installed, '.compile-cache'));
-  expect(stderr).toMatch(/test-mode\.js was accepted/);
+/** Prints the name of each script that V8 has to compile. */
+const PRINT_MISSES = `
+  const { Script } = builtin('node:vm');
+  builtin('node:vm').Script = class extends Script {
+    constructor(source, options) {
+      super(source, options);
+      builtin('node:fs').writeSync(2, (this.cachedDataRejected === false ? 'hit ' : 'miss ') + options.filename + '\\n');
+    }
+  };`;
+
+test.for([
+  ['a killed test broker', TEST_MODE],
+  ['a closed broker of the library', LIBRARY.replace('report();', 'await broker.close(); report();')],
+])('%s leaves compiled code for all files of the next one', async ([, script]) => {
+  const cache = join(installed, '.compile-cache');
+  rmSync(cache, { recursive: true });
+  expect((await run(PRINT_MISSES + script)).stderr).not.toMatch(/^hit/m);
+  const { stderr } = await run(PRINT_MISSES + script);
+  expect(stderr).not.toMatch(/^miss/m);
+  expect(stderr.match(/^hit/gm)?.length).toBe(readdirSync(cache).length);
+});
+
+test('in a context like that of Jest, the library runs in that context, and still uses the cache', async () => {
+  const script = `
+    const require = builtin('node:module').createRequire(import.meta.url);
+    const { compileFunction, createContext } = builtin('node:vm');
+    const own = ['Array', 'Object', 'Function', 'Error', 'globalThis'];
+    const shared = Object.getOwnPropertyNames(globalThis).filter((name) => !own.includes(name));
+    const context = createContext(Object.fromEntries(shared.map((name) => [name, globalThis[name]])));
+    const loader = {};
+    const source = builtin('node:fs').readFileSync('dist/code-cache.cjs', 'utf8');
+    compileFunction(source, ['module', 'require'], { parsingContext: context })(loader, require);
+    const { KafkaError } = loader.exports.loadCached(process.cwd(), require.resolve('./dist/library.cjs'));
+    builtin('node:fs').writeSync(2, 'own Error: ' + (new KafkaError('NONE', '') instanceof builtin('node:vm').runInContext('Error', context)));
+    report();`;
+  const { stderr } = await run(PRINT_MISSES + script, { NODE_NO_WARNINGS: '1' });
+  expect(stderr).toMatch(/^hit .*library\.cjs$/m);
+  expect(stderr).toContain('own Error: true');
+});
+
+test.for([{}, { NODE_DISABLE_COMPILE_CACHE: '1' }])('all entry points share their classes, with %j', async (env) => {
+  const script = `
+    const require = builtin('node:module').createRequire(import.meta.url);
+    const entries = [await import('samsa-kafka/queue'), await import('samsa-kafka'), require('samsa-kafka')];
+    entries.push(await import('samsa-kafka/protocol'), require('samsa-kafka/protocol'));
+    const classes = new Set(entries.map(({ KafkaError }) => KafkaError));
+    builtin('node:fs').writeSync(2, [...classes].map(({ name }) => name).join());
+    report();`;
+  expect((await run(script, env)).stderr).toBe('KafkaError');
 });

@@ -67,7 +67,7 @@ test('single file: all codecs, worker threads and the console work without Node 
 
 test('single file: starts a three-node cluster even if its unpacked files are corrupt', async () => {
   const unpacked = join(cache, readdirSync(cache)[0]!);
-  truncateSync(join(unpacked, 'dist', 'cli', 'start.js'));
+  truncateSync(join(unpacked, 'dist', 'cli', 'start.cjs'));
   rmSync(join(unpacked, 'dist', 'chunks'), { recursive: true });
   const cluster = await started(start('three', '--brokers', '3'), /all 3 nodes are ready/);
   try {

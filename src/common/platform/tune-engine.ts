@@ -1,4 +1,5 @@
 import { setTimeout } from './real-time.ts';
+import { saveCompiledCode } from './save-code.ts';
 
 /** A process that ends sooner would lose more by tuning than it gains. */
 const TUNE_AFTER_MS = 1000;
@@ -22,9 +23,10 @@ export function tuneEngineLater(role: Role): void {
 
 /**
  * Sets V8 flags that improve latency and memory use, and avoid a crash. Call it only once the code for startup is loaded:
- * V8 rejects cached code that was compiled with other flags, both Node's own and the compile cache (ADR 0242).
+ * V8 rejects cached code that was compiled with other flags, both Node's own and Samsa's (ADR 0242).
  */
 export function tuneEngine(role: Role): void {
+  saveCompiledCode();
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   // Disable pretenuring. With it, long-waiting requests cause V8 to allocate the objects of later requests in the old
   // generation, where they keep entire requests alive. The resulting full garbage collections increase a work queue's

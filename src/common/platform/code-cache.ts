@@ -1,0 +1,154 @@
+/**
+ * Loads the package's CommonJS files with the code that V8 compiled for them in an earlier process (ADR 0242). It is
+ * built as a file of its own, through which the library and the CLI load everything else.
+ */
+import { hash } from 'node:crypto';
+import { subscribe } from 'node:diagnostics_channel';
+import { existsSync, lstatSync, mkdirSync, readFileSync, type Stats, statSync, writeFileSync } from 'node:fs';
+import { createRequire, Module } from 'node:module';
+import { basename, dirname, join } from 'node:path';
+import { cachedDataVersionTag } from 'node:v8';
+import { type Context, isContext, runInThisContext, Script } from 'node:vm';
+
+/** An entry starts with a SHA-1 of its source and its code, since V8 checks only the length of the source. */
+const DIGEST_BYTES = 20;
+
+/**
+ * Returns the exports of a file in the package. Returns undefined if there can be no cache, and the caller must use
+ * `require` instead.
+ * @param savesOnExit whether to write the cache when the process succeeds, in addition to when Samsa asks for it
+ */
+export function loadCached(packageDirectory: string, file: string, savesOnExit = false): unknown {
+  if ('bun' in process.versions || 'deno' in process.versions || process.env.NODE_DISABLE_COMPILE_CACHE) return;
+  // A bundler may have moved the caller out of the package.
+  const directory = existsSync(file) ? cacheDirectory(packageDirectory) : undefined;
+  const context = ownContext();
+  if (directory === undefined || context === undefined) return;
+
+  const cache = new CodeCache(directory, context);
+  // Test brokers are often killed. A later save adds the functions that have run meanwhile.
+  subscribe('samsa:ready', () => cache.save({ isFinal: false }));
+  subscribe('samsa:used', () => cache.save({ isFinal: true }));
+  if (savesOnExit) process.once('exit', (code) => code === 0 && cache.save({ isFinal: true }));
+  return cache.load(file);
+}
+
+class CodeCache {
+  readonly #directory: string;
+  readonly #context: Context | null;
+  /** The files that had no valid entry. */
+  #missed: { readonly file: string; readonly entry: string; readonly source: string; readonly script: Script }[] = [];
+  /** Jest ignores writes to `require.cache`. */
+  readonly #modules = new Map<string, Module>();
+
+  constructor(directory: string, context: Context | null) {
+    this.#directory = directory;
+    this.#context = context;
+  }
+
+  load(file: string): unknown {
+    const require = createRequire(file);
+    const loaded = this.#modules.get(file) ?? require.cache[file];
+    if (loaded !== undefined) return loaded.exports;
+
+    const module = new Module(file);
+    const requireCached = (name: string): unknown =>
+      name.startsWith('.') ? this.load(join(dirname(file), name)) : require(name);
+    const script = this.#compile(file);
+    const run = this.#context === null ? script.runInThisContext() : script.runInContext(this.#context);
+    run(module.exports, Object.assign(requireCached, require), module, file, dirname(file));
+
+    // The other entry points of the package share their classes with this one through `require.cache`.
+    module.loaded = true;
+    this.#modules.set(file, module);
+    Reflect.set(require.cache, file, module);
+    return module.exports;
+  }
+
+  #compile(file: string): Script {
+    const source = readFileSync(file, 'utf8');
+    const entry = this.#entryOf(file);
+    const cachedData = readEntry(entry, source);
+    const wrapped = `(function (exports, require, module, __filename, __dirname) {${source}\n})`;
+    const script = new Script(wrapped, { filename: file, cachedData });
+    if (cachedData === undefined || script.cachedDataRejected) this.#missed.push({ file, entry, source, script });
+    return script;
+  }
+
+  /** V8 accepts only code that was compiled by the same version and with the same flags, which the tag stands for. */
+  #entryOf(file: string): string {
+    return join(this.#directory, `${cachedDataVersionTag()}-${basename(file)}`);
+  }
+
+  /** Writes the missing entries. Concurrent writers need no lock, because a torn entry fails its check. */
+  save({ isFinal }: { isFinal: boolean }): void {
+    const missed = this.#missed.filter(({ file, entry }) => entry === this.#entryOf(file));
+    if (isFinal) this.#missed = [];
+    try {
+      for (const { entry, source, script } of missed) {
+        const code = script.createCachedData();
+        writeFileSync(entry, Buffer.concat([digestOf(source, code), code]));
+      }
+    } catch {
+      // The disk is read-only or full. Samsa works the same without the cache.
+    }
+  }
+}
+
+function readEntry(entry: string, source: string): Buffer | undefined {
+  try {
+    const bytes = readFileSync(entry);
+    const code = bytes.subarray(DIGEST_BYTES);
+    return digestOf(source, code).equals(bytes.subarray(0, DIGEST_BYTES)) ? code : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function digestOf(source: string, code: Buffer): Buffer {
+  return hash('sha1', hash('sha1', source) + hash('sha1', code), 'buffer');
+}
+
+/**
+ * The `vm` context in which a test runner such as Jest runs this file, or null for the main one. Samsa must run in the
+ * same context, or its errors and arrays would not be instances of the test's classes. Undefined if it is not found.
+ */
+function ownContext(): Context | null | undefined {
+  if (runInThisContext('Object') === Object) return null;
+  // Node calls a getter of a context's global object on the object that stands for the context.
+  const probe = 'samsaContext';
+  Object.defineProperty(globalThis, probe, {
+    configurable: true,
+    get() {
+      return [this];
+    },
+  });
+  const [context] = Reflect.get(globalThis, probe);
+  Reflect.deleteProperty(globalThis, probe);
+  return isContext(context) ? context : undefined;
+}
+
+/**
+ * The cache holds code that Samsa runs, so it is inside the installed package: whoever can write there could already
+ * replace Samsa. In the temporary directory, any user could create it first.
+ */
+function cacheDirectory(packageDirectory: string): string | undefined {
+  const directory = join(packageDirectory, '.compile-cache');
+  try {
+    // Under sudo, the cache would become a directory that the package's owner cannot delete.
+    if (!isOwn(statSync(packageDirectory))) return undefined;
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    return isPrivate(lstatSync(directory)) ? directory : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function isOwn({ uid }: Stats): boolean {
+  return process.platform === 'win32' || uid === process.geteuid?.();
+}
+
+/** Windows has no owners or modes that Node can read. There, the directory inherits the package's permissions. */
+function isPrivate(status: Stats): boolean {
+  return status.isDirectory() && isOwn(status) && (process.platform === 'win32' || (status.mode & 0o077) === 0);
+}
