@@ -1,3 +1,4 @@
+import { heapLimitBytes } from './heap-limit.ts';
 import { setTimeout } from './real-time.ts';
 import { saveCompiledCode } from './save-code.ts';
 
@@ -13,6 +14,12 @@ const FOR_BUFFERS = {
   broker: '--external-memory-accounted-in-global-limit',
   client: '--incremental-marking-soft-trigger=75',
 } as const;
+
+/**
+ * V8's global limit is twice the heap limit. With a smaller heap than this, a broker's buffer pools alone can reach it,
+ * and V8 then collects all the time.
+ */
+const MIN_BROKER_HEAP_BYTES = 512 * 1024 ** 2;
 
 type Role = keyof typeof FOR_BUFFERS;
 
@@ -35,7 +42,7 @@ export function tuneEngine(role: Role): void {
   // Limit heap growth to twice the size of the live data. By default, V8 lets the heap grow to four times that size
   // before collecting garbage, so memory use would far exceed the configured limits.
   setFlagsFromString('--heap-growing-percent=100');
-  setFlagsFromString(FOR_BUFFERS[role]);
+  if (role === 'client' || heapLimitBytes() >= MIN_BROKER_HEAP_BYTES) setFlagsFromString(FOR_BUFFERS[role]);
   // Node 24 and 26 abort if a garbage collection inside a fast API call deoptimizes the caller (nodejs/node#66870).
   // `copyBytes` and `copyString` avoid that without a flag, but not in libraries, or for other methods of Buffer.
   setFlagsFromString('--no-turbo-fast-api-calls');

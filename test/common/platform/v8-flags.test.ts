@@ -33,3 +33,28 @@ test('a broker that holds many buffers marks its heap incrementally, instead of 
   expect(fullCollections).not.toEqual([]);
   expect(fullCollections.filter((line) => !line.includes('since start of marking'))).toEqual([]);
 });
+
+/** Holds as much as a broker's full pools, and then allocates short-lived buffers. */
+const FULL_POOLS = `
+  import { setImmediate } from 'node:timers/promises';
+  import { tuneEngine } from '${new URL('../../../src/common/platform/tune-engine.ts', import.meta.url)}';
+  const pools = Array.from({ length: 400 }, () => Buffer.allocUnsafeSlow(1024 ** 2));
+  tuneEngine('broker');
+  gc();
+  for (let round = 0; round < 200; round++) {
+    Buffer.allocUnsafeSlow(128 * 1024);
+    Array.from({ length: 1000 }, (_, id) => ({ id, pools }));
+    await setImmediate();
+  }`;
+
+test.each([128, 512])(
+  'a broker with a heap of %i MiB and full buffer pools does not collect all the time',
+  (heapMiB) => {
+    const flags = [`--max-old-space-size=${heapMiB}`, '--expose-gc', '--trace-gc', '--input-type=module'];
+    const trace = execFileSync(process.execPath, [...flags, '--eval', FULL_POOLS], { encoding: 'utf8' });
+    const afterTuning = trace.slice(trace.indexOf('testing'));
+
+    expect(afterTuning).toContain('testing');
+    expect(afterTuning.split('Mark-Compact').length - 1).toBeLessThan(5);
+  },
+);
