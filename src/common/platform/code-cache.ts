@@ -3,7 +3,7 @@
  * built as a file of its own, through which the library and the CLI load everything else.
  */
 import { hash } from 'node:crypto';
-import { subscribe } from 'node:diagnostics_channel';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { existsSync, lstatSync, mkdirSync, readFileSync, type Stats, statSync, writeFileSync } from 'node:fs';
 import { createRequire, Module } from 'node:module';
 import { basename, dirname, join } from 'node:path';
@@ -26,10 +26,7 @@ export function loadCached(packageDirectory: string, file: string, savesOnExit =
   if (directory === undefined || context === undefined) return;
 
   const cache = new CodeCache(directory, context);
-  // Test brokers are often killed. A later save adds the functions that have run meanwhile.
-  subscribe('samsa:ready', () => cache.save({ isFinal: false }));
-  subscribe('samsa:used', () => cache.save({ isFinal: true }));
-  if (savesOnExit) process.once('exit', (code) => code === 0 && cache.save({ isFinal: true }));
+  if (savesOnExit) process.once('exit', (code) => code === 0 && cache.finish());
   return cache.load(file);
 }
 
@@ -38,19 +35,20 @@ class CodeCache {
   readonly #context: Context | null;
   /** The files that had no valid entry. */
   #missed: { readonly file: string; readonly entry: string; readonly source: string; readonly script: Script }[] = [];
-  /** Jest ignores writes to `require.cache`. */
-  readonly #modules = new Map<string, Module>();
+  /** Through `require.cache`, the package's other entry points share their classes with this one. */
+  readonly #modules: Record<string, Module | undefined>;
 
   constructor(directory: string, context: Context | null) {
     this.#directory = directory;
     this.#context = context;
+    this.#modules = context === null ? createRequire(directory).cache : {};
   }
 
   load(file: string): unknown {
-    const require = createRequire(file);
-    const loaded = this.#modules.get(file) ?? require.cache[file];
+    const loaded = this.#modules[file];
     if (loaded !== undefined) return loaded.exports;
 
+    const require = createRequire(file);
     const module = new Module(file);
     const requireCached = (name: string): unknown =>
       name.startsWith('.') ? this.load(join(dirname(file), name)) : require(name);
@@ -58,10 +56,8 @@ class CodeCache {
     const run = this.#context === null ? script.runInThisContext() : script.runInContext(this.#context);
     run(module.exports, Object.assign(requireCached, require), module, file, dirname(file));
 
-    // The other entry points of the package share their classes with this one through `require.cache`.
     module.loaded = true;
-    this.#modules.set(file, module);
-    Reflect.set(require.cache, file, module);
+    this.#modules[file] = module;
     return module.exports;
   }
 
@@ -71,7 +67,14 @@ class CodeCache {
     const cachedData = readEntry(entry, source);
     const wrapped = `(function (exports, require, module, __filename, __dirname) {${source}\n})`;
     const script = new Script(wrapped, { filename: file, cachedData });
-    if (cachedData === undefined || script.cachedDataRejected) this.#missed.push({ file, entry, source, script });
+    if (cachedData !== undefined && !script.cachedDataRejected) return script;
+
+    // Subscribe only while there is something to save, since a subscription keeps a finished test file in memory.
+    if (this.#missed.length === 0) {
+      subscribe('samsa:ready', this.#save);
+      subscribe('samsa:used', this.finish);
+    }
+    this.#missed.push({ file, entry, source, script });
     return script;
   }
 
@@ -80,10 +83,17 @@ class CodeCache {
     return join(this.#directory, `${cachedDataVersionTag()}-${basename(file)}`);
   }
 
-  /** Writes the missing entries. Concurrent writers need no lock, because a torn entry fails its check. */
-  save({ isFinal }: { isFinal: boolean }): void {
+  /** Writes the missing entries for the last time, with the functions that have run so far. */
+  readonly finish = (): void => {
+    this.#save();
+    this.#missed = [];
+    unsubscribe('samsa:ready', this.#save);
+    unsubscribe('samsa:used', this.finish);
+  };
+
+  /** Concurrent writers need no lock, because a torn entry fails its check. */
+  readonly #save = (): void => {
     const missed = this.#missed.filter(({ file, entry }) => entry === this.#entryOf(file));
-    if (isFinal) this.#missed = [];
     try {
       for (const { entry, source, script } of missed) {
         const code = script.createCachedData();
@@ -92,7 +102,7 @@ class CodeCache {
     } catch {
       // The disk is read-only or full. Samsa works the same without the cache.
     }
-  }
+  };
 }
 
 function readEntry(entry: string, source: string): Buffer | undefined {

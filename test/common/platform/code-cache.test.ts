@@ -1,4 +1,6 @@
 /** The code cache, on a package of one file (ADR 0242). `test/packaging/startup.test.ts` runs it on Samsa itself. */
+
+import { hasSubscribers } from 'node:diagnostics_channel';
 import {
   chmodSync,
   chownSync,
@@ -64,6 +66,11 @@ test('an entry that can be neither read nor written is not an error', () => {
   rmSync(path);
   mkdirSync(path);
   expect(load()).toBe('tea');
+});
+
+test('nothing in the process refers to a loaded file once its code is saved', () => {
+  load();
+  expect([hasSubscribers('samsa:ready'), hasSubscribers('samsa:used')]).toEqual([false, false]);
 });
 
 test('a cache that cannot be created is not an error', () => {

@@ -18,6 +18,13 @@ async function withDirectory(work, configs = {}) {
   }
 }
 
+test("errors and results belong to the test's own classes, although the code comes from the cache", async () => {
+  const broker = await startBroker({ topics: { orders: 1 } });
+  expect(await broker.topics()).toBeInstanceOf(Array);
+  await expect(broker.createTopic('orders')).rejects.toBeInstanceOf(Error);
+  await broker.close();
+});
+
 const workers = () => process.report.getReport().workers.length;
 
 test('compaction runs in a worker thread', () =>
