@@ -2,7 +2,8 @@
  * `npm run bench -- [SCENARIO…]`: measures the built broker beside Apache Kafka. See bench/README.md.
  *
  *   --in-memory          isolates CPU cost: keeps the data in /dev/shm, turns Samsa's flushing off, and runs all scenarios
- *   --against NAME,NAME  `kafka` (default), `shipped-node`, the directory of another built checkout, or `none`
+ *   --against NAME,NAME  `kafka`, `kafka-flushing`, `shipped-node`, the directory of another built checkout, or `none`.
+ *                        Default: the first two, or only `kafka` in memory
  *   --rounds N           measured runs per broker (5)
  *   --seconds S          length of a measured run (3), unless the scenario sets its own
  *   --warmup S           unmeasured start of each run (1); 0 also skips the warm-up of the brokers
@@ -26,12 +27,12 @@ import { chart, checkPublishable, DEFAULT_SCENARIOS, withResults } from './suppo
 import { describeRun, type Results, readResults, type ScenarioResult, writeResults } from './support/results.ts';
 import { runScenario } from './support/runner.ts';
 import { loadScenarios } from './support/scenarios.ts';
-import { tableOf } from './support/table.ts';
+import { FLUSHING_KAFKA, tableOf } from './support/table.ts';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    against: { type: 'string', default: 'kafka' },
+    against: { type: 'string' },
     rounds: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '3' },
     warmup: { type: 'string', default: '1' },
@@ -48,9 +49,11 @@ const { values: options, positionals } = parseArgs({
 
 const isInMemory = options['in-memory'] || options.check;
 const wantsAll = isInMemory || options.list || options.from !== undefined;
-const scenarios = await loadScenarios(positionals.length > 0 || wantsAll ? positionals : DEFAULT_SCENARIOS);
-// Users meet the interfaces with their defaults, so a run of all scenarios in memory leaves them out.
-if (isInMemory && positionals.length === 0) scenarios.delete('interfaces');
+const scenarios = await loadScenarios(
+  positionals.length > 0 || wantsAll ? positionals : [...DEFAULT_SCENARIOS, 'test-file'],
+);
+// Users meet the interfaces and the test broker with their defaults, so a run of all scenarios in memory leaves them out.
+if (isInMemory && positionals.length === 0) for (const name of ['interfaces', 'test-file']) scenarios.delete(name);
 if (options.list) {
   for (const [name, { title }] of scenarios) console.log(`${name.padEnd(20)} ${title}`);
 } else if (options.report) {
@@ -58,7 +61,7 @@ if (options.list) {
   const results = readResults(join(published, 'results.json'));
   const defaults = readResults(join(published, 'defaults.json'));
   checkPublishable(results);
-  checkPublishable(defaults, DEFAULT_SCENARIOS);
+  checkPublishable(defaults, [...DEFAULT_SCENARIOS, ...('test-file' in defaults.scenarios ? ['test-file'] : [])]);
   writeFileSync(join(published, 'chart.svg'), chart(results));
   for (const document of [join(root, 'README.md'), join(root, 'docs', 'concepts', 'performance.md')]) {
     writeFileSync(document, withResults(readFileSync(document, 'utf8'), results, defaults));
@@ -76,8 +79,9 @@ if (options.list) {
 }
 
 async function runAll(): Promise<Results> {
+  const { against = isInMemory ? 'kafka' : `kafka,${FLUSHING_KAFKA}` } = options;
   const how = {
-    against: options.against === 'none' ? [] : options.against.split(','),
+    against: against === 'none' ? [] : against.split(','),
     rounds: Number(options.rounds),
     timing: { seconds: Number(options.seconds), warmupSeconds: Number(options.warmup) },
     where: {

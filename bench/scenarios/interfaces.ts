@@ -14,7 +14,7 @@ import { httpPaths } from '../interfaces/http-paths.ts';
 import { type Shape, writeInput } from '../interfaces/inputs.ts';
 import { libraryPaths } from '../interfaces/library-paths.ts';
 import type { Job, Path } from '../interfaces/path.ts';
-import { isCheckout, nodeOf } from '../support/brokers.ts';
+import { isCheckout, isKafka, nodeOf } from '../support/brokers.ts';
 import { cpuSeconds, treeCpuSeconds } from '../support/proc.ts';
 import type { ColdScenario } from '../support/scenarios.ts';
 import type { Figures } from '../support/table.ts';
@@ -29,7 +29,7 @@ export default {
   maxRounds: 3,
   async run(name, { seconds }, { folder, isDurable, profile }) {
     // Apache Kafka has none of these interfaces.
-    if (name === 'kafka') return {};
+    if (isKafka(name)) return {};
     aptInstall('kcat');
     const checkout = isCheckout(name) ? name : root;
     const node = nodeOf(name);

@@ -6,12 +6,13 @@ import { type Listener, startBroker as startProcess } from '../../compat-tests/h
 import { Cluster } from '../../compat-tests/harness/cluster.ts';
 import { installShippedNode } from '../../compat-tests/harness/install.ts';
 import { tlsListener } from '../../compat-tests/harness/tls.ts';
+import { FLUSHING_KAFKA } from './table.ts';
 import { Topics } from './topics.ts';
 
 export interface Where {
   /** The parent of the data directories. */
   readonly folder: string;
-  /** Whether Samsa flushes before it acknowledges, as it does by default. Apache Kafka never does. */
+  /** Whether Samsa flushes before it acknowledges, as it does by default. Apache Kafka does so only as `FLUSHING_KAFKA`. */
   readonly isDurable: boolean;
   /** Where Samsa writes its CPU profile on shutdown. */
   readonly profile: string | undefined;
@@ -38,8 +39,15 @@ export const settings = [
   // Allows the `queue-drain` scenario to use a shorter heartbeat interval for its share group.
   'group.share.min.heartbeat.interval.ms=500',
 ];
-/** Apache Kafka ignores this setting. */
-const flushing = (isDurable: boolean): string[] => (isDurable ? [] : ['samsa.durable=false']);
+
+export const isKafka = (name: string): boolean => name === 'kafka' || name === FLUSHING_KAFKA;
+
+function flushing(name: string, isDurable: boolean): string[] {
+  if (name === FLUSHING_KAFKA) return ['log.flush.interval.messages=1'];
+  // Apache Kafka ignores this setting.
+  return isDurable ? [] : ['samsa.durable=false'];
+}
+
 export const kafkaHeap = ['-Xms1G', '-Xmx1G'];
 
 /** Whether the broker to compare against is another built checkout of Samsa, for before/after comparisons. */
@@ -51,7 +59,7 @@ const SHIPPED_NODE = 'shipped-node';
 /** The Node that runs a Samsa broker. */
 export const nodeOf = (name: string): string => (name === SHIPPED_NODE ? installShippedNode() : process.execPath);
 
-const kindOf = (name: string) => (name === 'kafka' ? 'kafka' : 'samsa');
+const kindOf = (name: string) => (isKafka(name) ? 'kafka' : 'samsa');
 const checkoutOf = (name: string) => (isCheckout(name) ? name : undefined);
 
 /** @param more additional settings */
@@ -68,7 +76,7 @@ export async function startBroker(
     java: kafkaHeap,
     nodeArgs: profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(profile)}`],
     under: folder,
-    settings: [...settings, ...flushing(isDurable), ...more],
+    settings: [...settings, ...flushing(name, isDurable), ...more],
     listeners,
   });
   const { pid, address, home, data, readyMs } = broker;
@@ -83,7 +91,7 @@ export async function startBroker(
 /** Starts a cluster of combined broker and controller nodes. */
 export async function startCluster(name: string, { folder, isDurable }: Where, size: number): Promise<Cluster> {
   const cluster = new Cluster({
-    settings: [...settings, ...flushing(isDurable)],
+    settings: [...settings, ...flushing(name, isDurable)],
     under: folder,
     java: kafkaHeap,
     checkout: checkoutOf(name),

@@ -4,7 +4,7 @@ import { pathRowsOf } from '../interfaces/figures.ts';
 import { chartOf, type Winner } from './chart.ts';
 import type { Results, ScenarioResult } from './results.ts';
 import { median, spread } from './stats.ts';
-import { type Figure, number } from './table.ts';
+import { type Figure, FLUSHING_KAFKA, number } from './table.ts';
 
 const LABELS = {
   mbPerSecond: 'MB/s',
@@ -237,7 +237,20 @@ const SUMMARY: SummaryRow[] = [
   ['End-to-end latency at 1,000 records per second', 'latency-1000', 'p50Ms', 'ms'],
 ];
 
-/** The scenarios of a plain `npm run bench`: the README's, and two that show what flushing costs in bulk and in a cluster. */
+const WITH_FLUSHING = ['samsa', 'kafka', FLUSHING_KAFKA];
+const FLUSHING_COLUMN = 'Kafka with the same promise';
+const FLUSHING_NOTE =
+  'In the last column, Kafka also flushes before each acknowledgement, with `log.flush.interval.messages=1`.';
+
+const TEST_FILE: [label: string, metric: Figure, unit: string][] = [
+  ['The whole file', 'fileSeconds', 's'],
+  ['Starting the broker', 'readyMs', 'ms'],
+  ['Disconnecting the clients, in each test', 'disconnectMs', 'ms'],
+];
+const TEST_FILE_NOTE =
+  'This is a file of 20 tests with default kafkajs clients, which wait for their last fetch when they disconnect. Samsa runs in the test process.';
+
+/** The scenarios that a published run with default settings must have: the README's, and two that show what flushing costs in bulk and in a cluster. */
 export const DEFAULT_SCENARIOS = [
   ...new Set(SUMMARY.map(([, scenario]) => scenario)),
   'produce-12p-1k',
@@ -273,8 +286,8 @@ export function checkPublishable({ commit, startedAt, scenarios }: Results, name
       continue;
     }
     if (scenario.run !== startedAt) problems.push(`${name} is from another run`);
-    const { samsa = [], kafka = [] } = scenario.brokers;
-    if (Math.min(samsa.length, kafka.length) < MIN_ROUNDS) {
+    const brokers = wasFlushingMeasured(scenarios) ? WITH_FLUSHING : ['samsa', 'kafka'];
+    if (brokers.some((broker) => (scenario.brokers[broker]?.length ?? 0) < MIN_ROUNDS)) {
       problems.push(`${name} has fewer than ${MIN_ROUNDS} rounds on each broker`);
     }
   }
@@ -301,14 +314,35 @@ export function chart({ scenarios }: Results): string {
   return chartOf(rows.filter(({ points }) => points.length > 0));
 }
 
-/** The table in the README, and a sentence on how much its rounds vary. */
+/** The tables in the README, and a sentence on how much their rounds vary. */
 function summary({ scenarios }: Results): string {
+  const hasFlushing = wasFlushingMeasured(scenarios);
   const rows = SUMMARY.map(([label, name, metric, unit]) => {
-    const [samsa = 0, kafka = 0] = mediansOf(scenarios[name]!, metric);
-    return [label, `${twoDigits(samsa)} ${unit}`, `${twoDigits(kafka)} ${unit}`, twoDigits(samsa / kafka)];
+    const [samsa = 0, kafka = 0, flushing = 0] = mediansOf(scenarios[name]!, metric, WITH_FLUSHING);
+    const row = [label, `${twoDigits(samsa)} ${unit}`, `${twoDigits(kafka)} ${unit}`, twoDigits(samsa / kafka)];
+    return hasFlushing ? [...row, `${twoDigits(flushing)} ${unit}`] : row;
   });
   const rounds = SUMMARY.flatMap(([, name, metric]) => valuesOf(scenarios[name]!, metric));
-  return `${table(['Median'], rows, ['Samsa / Kafka'])}\n\n${variation(rounds)}`;
+  return [
+    table(['Median'], rows, ['Samsa / Kafka', ...(hasFlushing ? [FLUSHING_COLUMN] : [])]),
+    ...(hasFlushing ? [FLUSHING_NOTE] : []),
+    variation(rounds),
+    ...testFile(scenarios),
+  ].join('\n\n');
+}
+
+function wasFlushingMeasured(scenarios: Results['scenarios']): boolean {
+  return Object.values(scenarios).some(({ brokers }) => FLUSHING_KAFKA in brokers);
+}
+
+/** The paragraph and the table of the `test-file` scenario, if the run has it. */
+function testFile({ 'test-file': scenario }: Results['scenarios']): string[] {
+  if (scenario === undefined) return [];
+  const rows = TEST_FILE.map(([label, metric, unit]) => [
+    label,
+    ...mediansOf(scenario, metric, ['samsa', 'kafka', 'kfake']).map((value) => `${twoDigits(value)} ${unit}`),
+  ]);
+  return [TEST_FILE_NOTE, table(['Median'], rows, ['kfake'])];
 }
 
 /** @param rounds the values of each figure's rounds */
@@ -356,15 +390,21 @@ function losses({ scenarios }: Results): string {
 }
 
 function allResults({ commit, startedAt, machine, node, java, kafka, scenarios }: Results): string {
+  const hasFlushing = wasFlushingMeasured(scenarios);
   const rows = workloadsOf(scenarios).flatMap(({ name, scenario, workload, metrics }) =>
     metrics.map((metric, index) => [
       index === 0 ? `${workload} (\`${name}\`)` : '',
       LABELS[metric],
-      ...valuesOf(scenario, metric).map(withRange),
+      ...valuesOf(scenario, metric, hasFlushing ? WITH_FLUSHING : undefined).map(withRange),
     ]),
   );
   const versions = `Measured in one run on ${startedAt.slice(0, 10)}, with Samsa \`${commit}\` on Node ${node}, and Apache Kafka ${kafka} on Java ${java}.`;
-  return `${table(['Workload', 'Metric'], rows)}\n\n${versions}\nMachine: ${machine}.`;
+  return [
+    table(['Workload', 'Metric'], rows, hasFlushing ? [FLUSHING_COLUMN] : []),
+    ...(hasFlushing ? [FLUSHING_NOTE] : []),
+    ...testFile(scenarios),
+    `${versions}\nMachine: ${machine}.`,
+  ].join('\n\n');
 }
 
 /** The medians of the peak rate scenarios. */
@@ -401,13 +441,13 @@ function workloadsOf(scenarios: Results['scenarios']) {
   });
 }
 
-function mediansOf(scenario: ScenarioResult, metric: Figure): number[] {
-  return valuesOf(scenario, metric).map((values) => median(values)!);
+function mediansOf(scenario: ScenarioResult, metric: Figure, names?: string[]): number[] {
+  return valuesOf(scenario, metric, names).map((values) => median(values)!);
 }
 
-/** The metric's value in each round, for Samsa and for Kafka. */
-function valuesOf({ brokers }: ScenarioResult, metric: Figure): number[][] {
-  return [brokers.samsa, brokers.kafka].map((runs = []) => runs.flatMap((run) => run[metric] ?? []));
+/** The metric's value in each round, for each of the brokers. */
+function valuesOf({ brokers }: ScenarioResult, metric: Figure, names = ['samsa', 'kafka']): number[][] {
+  return names.map((name) => (brokers[name] ?? []).flatMap((run) => run[metric] ?? []));
 }
 
 function table(firstColumns: string[], rows: string[][], lastColumns: string[] = []): string {

@@ -1,5 +1,5 @@
 /** Runs one scenario: starts the brokers, warms each up, then measures them alternately (A B A B). */
-import { startBroker, type Where } from './brokers.ts';
+import { isKafka, startBroker, type Where } from './brokers.ts';
 import type { ScenarioResult } from './results.ts';
 import type { AnyScenario, Scenario, Stoppable, Timing } from './scenarios.ts';
 
@@ -34,7 +34,7 @@ export async function runScenario(name: string, scenario: AnyScenario, options: 
       for (const broker of names) {
         progress(`${name}: warming up ${broker}`);
         started.set(broker, await start(broker, where));
-        const seconds = broker === 'kafka' ? kafkaWarmupSeconds : SAMSA_WARMUP_SECONDS;
+        const seconds = isKafka(broker) ? kafkaWarmupSeconds : SAMSA_WARMUP_SECONDS;
         if (timing.warmupSeconds > 0) await warmUp(scenario, started.get(broker)!, seconds, options);
       }
     }

@@ -5,6 +5,9 @@
 import { type PathFigure, pathRowsOf } from '../interfaces/figures.ts';
 import { median, ratiosOf, spread, type Values } from './stats.ts';
 
+/** The name of Apache Kafka with Samsa's promise: it flushes each record before it acknowledges it. */
+export const FLUSHING_KAFKA = 'kafka-flushing';
+
 /** The table columns, in order. A scenario shows only the metrics that it reports. */
 export const columns = {
   mbPerSecond: 'MB/s',
@@ -22,7 +25,9 @@ export const columns = {
   consumeMbPerSecond: 'consume MB/s',
   consumeCpuPerGb: 'consume CPU s/GB',
   firstRecordMs: 'first record ms',
+  fileSeconds: 'test file s',
   readyMs: 'ready ms',
+  disconnectMs: 'disconnect ms',
   idleMb: 'idle MB',
   joinSeconds: 'all joined s',
   deliverSeconds: 'all read s',

@@ -138,3 +138,35 @@ test('the summary says how much the rounds of its figures vary', () => {
   const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
   expect(report).toContain('typically differ by 10% of its median, and by up to 50%');
 });
+
+/** The published run, as if Kafka had also been measured with flushes. */
+function withFlushingKafka(): Results {
+  const results: Results = withDefaults();
+  for (const { brokers } of Object.values(results.scenarios)) brokers['kafka-flushing'] = brokers.kafka!;
+  return results;
+}
+
+test('the tables of a run with a flushing Kafka have a column for it, which every scenario must fill', () => {
+  const results = withFlushingKafka();
+  const rounds = (requestsPerSecond: number) => rates(requestsPerSecond, requestsPerSecond, requestsPerSecond);
+  const { brokers } = results.scenarios['produce-small-16']!;
+  Object.assign(brokers, { samsa: rounds(200), kafka: rounds(100), 'kafka-flushing': rounds(30) });
+  const report = withResults('<!-- bench:summary --><!-- /bench --><!-- bench:defaults --><!-- /bench -->', results);
+  expect(report.match(/Kafka with the same promise \|$/gm)).toHaveLength(2);
+  expect(report).toContain('| 200 requests/s | 100 requests/s | 2.0 | 30 requests/s |');
+  expect(report).toMatch(/requests\/s \| \*\*200\*\*.*\*\*100\*\*.*\*\*30\.0\*\*/);
+
+  delete brokers['kafka-flushing'];
+  expect(() => checkPublishable(results, DEFAULT_SCENARIOS)).toThrow('produce-small-16 has fewer than 3 rounds');
+});
+
+test('the summary shows the start and the disconnect of a test file, beside Kafka and kfake', () => {
+  const results = withDefaults();
+  const file = (value: number) => [{ fileSeconds: value, readyMs: 10 * value, disconnectMs: 100 * value }];
+  results.scenarios['test-file'] = { brokers: { samsa: file(1), kafka: file(2), kfake: file(3) } };
+  const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
+  expect(report).toContain('| Median | Samsa | Apache Kafka | kfake |');
+  expect(report).toContain('| The whole file | 1.0 s | 2.0 s | 3.0 s |');
+  expect(report).toContain('| Starting the broker | 10 ms | 20 ms | 30 ms |');
+  expect(report).toContain('in each test | 100 ms | 200 ms | 300 ms |');
+});
