@@ -188,6 +188,7 @@ const entryBuilds = [
   {
     ...chunks,
     entryPoints: Object.entries(subpaths).map(([name, source]) => ({ in: source, out: `${dirname(name)}/module` })),
+    plugins: [neededAtOnce, onTopOf([[/./, entries['queue/index']]])],
     banner: { js: inLibrary },
   },
 ];

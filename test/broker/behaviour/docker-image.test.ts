@@ -227,7 +227,7 @@ describe.skipIf(isWindows)('the Docker build context', () => {
     // This command loads all release scripts and runs the build.
     const built = spawnSync(process.execPath, ['scripts/release.mjs', 'sums'], { cwd: context, encoding: 'utf8' });
     expect(built.status, built.stderr).toBe(0);
-    const needed = ['LICENSE', 'NOTICE', 'dist/cli/main.js', 'dist/cli/start.js', 'deploy/image/entrypoint.mjs'];
+    const needed = ['LICENSE', 'NOTICE', 'dist/cli/main.js', 'dist/cli/start.cjs', 'deploy/image/entrypoint.mjs'];
     expect(needed.filter((path) => !existsSync(join(context, path)))).toEqual([]);
   });
 });
