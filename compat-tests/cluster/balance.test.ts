@@ -70,7 +70,7 @@ async function balance(kind: Kind) {
   for (const _ of [4, 5]) await cluster.add(`${kind}:broker`);
   await writer.ask('settle 5');
   const before = await replicas();
-  assert.match(await samsa('cluster balance --dry-run --sample 1s'), /uneven replicas.*BYTES\/S/s);
+  assert.match(await samsa('cluster balance --dry-run --sample 1s'), /per second.*uneven replicas/s);
   assert.deepEqual(await replicas(), before);
   await samsa('cluster balance --sample 1s');
   await until('even replicas', async () => {
@@ -85,7 +85,7 @@ async function replace(id: number) {
   await cluster.node(id).kill();
   await until(
     'a dry run',
-    async () => /started with an empty disk.*rejoin the quorum/s.test(await samsa(`cluster replace ${id} --dry-run`)),
+    async () => /start with an empty disk.*becomes a voter again/s.test(await samsa(`cluster replace ${id} --dry-run`)),
     limitMs,
   );
   let started: Promise<void> | undefined;

@@ -1,7 +1,6 @@
 import { Button } from '@mantine/core';
 import { useState } from 'react';
 import { type Acl, deleteAcl, listAcls } from '../api/access.ts';
-import { withOwnPlan } from '../api/plans.ts';
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { adjust, usePlace } from '../app/navigation.ts';
@@ -39,7 +38,7 @@ export function Acls() {
     );
   }
   const remove = (acl: Acl) => (
-    <RowAction isDangerous text="Remove" of={aclSentence([acl])} onClick={() => setDialog(acl)} />
+    <RowAction isDangerous text="Remove" of={aclSentence(acl)} onClick={() => setDialog(acl)} />
   );
   return (
     <>
@@ -70,7 +69,7 @@ export function Acls() {
         label="ACLs"
         columns={[...columns, ...actionsColumn(remove)]}
         rows={data.acls.filter(
-          (acl) => (user === null || appliesTo(acl, user)) && matches(`${aclSentence([acl])} ${acl.permission}`),
+          (acl) => (user === null || appliesTo(acl, user)) && matches(`${aclSentence(acl)} ${acl.permission}`),
         )}
         keyOf={(acl) => JSON.stringify(acl)}
         empty={data.acls.length === 0 ? 'No ACLs yet.' : 'No matching ACLs.'}
@@ -81,10 +80,7 @@ export function Acls() {
           title="Remove this ACL?"
           verb="Remove ACL"
           isDangerous
-          // The request names one exact ACL, so it cannot remove any other.
-          send={(confirmation) =>
-            withOwnPlan(confirmation, { steps: [`Remove: ${aclSentence([dialog])}`] }, () => deleteAcl(dialog))
-          }
+          send={(confirmation) => deleteAcl(dialog, confirmation)}
           onApplied={() => notify('Removed the ACL')}
           onClose={close}
         />

@@ -2,12 +2,13 @@ import { NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { type Acl, createAcls } from '../api/access.ts';
 import { notify } from '../app/notices.tsx';
-import { aclSentence, spaced } from '../format/acls.ts';
+import { spaced } from '../format/acls.ts';
 import { counted } from '../format/numbers.ts';
 import { Checks } from '../parts/checks.tsx';
-import { DraftModal } from '../parts/draft-modal.tsx';
-import { Form } from '../parts/form.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 
+const HINT =
+  'A producer needs write permission on its topic. A consumer needs read permission on its topic and its group.';
 const CONFIGS = ['describe_configs', 'alter_configs'] as const;
 
 /** The operations that apply to each resource type, as in `kafka-acls`. */
@@ -46,56 +47,49 @@ export function NewAcls({ onClose }: { readonly onClose: () => void }) {
     onChange: ({ currentTarget }: { readonly currentTarget: { readonly value: string } }) =>
       setDraft({ ...draft, [name]: currentTarget.value }),
   });
-  const save = async (): Promise<void> => {
-    await createAcls(acls);
-    notify(`Added ${counted(acls.length, 'ACL')}`);
-    onClose();
-  };
   return (
-    <DraftModal onClose={onClose} size="lg" title="New ACL">
-      <Form action="Add" isDisabled={acls.length === 0} onSubmit={save} onClose={onClose}>
-        <div className="fields">
-          <TextInput label="User" placeholder="alice, or * for all users" data-autofocus {...field('principal')} />
-          <NativeSelect label="Permission" data={['allow', 'deny']} {...field('permission')} />
-          <TextInput label="Host" required withAsterisk={false} {...field('host')} />
-        </div>
-        <div className="fields">
-          <NativeSelect
-            label="Resource"
-            data={Object.keys(OPERATIONS).map((value) => ({ value, label: spaced(value) }))}
-            {...field('resource')}
-          />
-          {resource !== 'cluster' && (
-            <>
-              <NativeSelect
-                label="Pattern type"
-                data={[
-                  { value: 'literal', label: 'literal' },
-                  { value: 'prefixed', label: 'prefixed' },
-                ]}
-                {...field('pattern')}
-              />
-              <TextInput label="Name" placeholder="orders, or * for all" {...field('name')} />
-            </>
-          )}
-        </div>
-        <Checks
-          legend="Operations"
-          options={OPERATIONS[resource].map((value) => ({ value, label: spaced(value) }))}
-          checked={operations}
-          onChange={setOperations}
+    <PlanDialog
+      title="New ACL"
+      verb="Add"
+      size="lg"
+      isDraft
+      input={acls}
+      hint={acls.length === 0 ? HINT : undefined}
+      send={(confirmation) => createAcls(acls, confirmation)}
+      onApplied={() => notify(`Added ${counted(acls.length, 'ACL')}`)}
+      onClose={onClose}
+    >
+      <div className="fields">
+        <TextInput label="User" placeholder="alice, or * for all users" data-autofocus {...field('principal')} />
+        <NativeSelect label="Permission" data={['allow', 'deny']} {...field('permission')} />
+        <TextInput label="Host" required withAsterisk={false} {...field('host')} />
+      </div>
+      <div className="fields">
+        <NativeSelect
+          label="Resource"
+          data={Object.keys(OPERATIONS).map((value) => ({ value, label: spaced(value) }))}
+          {...field('resource')}
         />
-        <div className="outcome" role="status">
-          <p className={acls.length === 0 ? 'muted' : undefined}>
-            {acls.length === 0
-              ? 'A producer needs write permission on its topic. A consumer needs read permission on its topic and its group.'
-              : aclSentence(acls)}
-          </p>
-          {draft.permission === 'deny' && (
-            <p className="note">Deny rules override allow rules, even for your own user.</p>
-          )}
-        </div>
-      </Form>
-    </DraftModal>
+        {resource !== 'cluster' && (
+          <>
+            <NativeSelect
+              label="Pattern type"
+              data={[
+                { value: 'literal', label: 'literal' },
+                { value: 'prefixed', label: 'prefixed' },
+              ]}
+              {...field('pattern')}
+            />
+            <TextInput label="Name" placeholder="orders, or * for all" {...field('name')} />
+          </>
+        )}
+      </div>
+      <Checks
+        legend="Operations"
+        options={OPERATIONS[resource].map((value) => ({ value, label: spaced(value) }))}
+        checked={operations}
+        onChange={setOperations}
+      />
+    </PlanDialog>
   );
 }

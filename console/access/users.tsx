@@ -1,4 +1,4 @@
-import { Button, Modal, TextInput } from '@mantine/core';
+import { Button, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { createUser, deleteUser, listUsers, setPassword, signedInUser, type User } from '../api/access.ts';
 import { plusIcon } from '../app/icons.tsx';
@@ -10,7 +10,6 @@ import { principalText } from '../format/acls.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Filter, useFilter } from '../parts/filter.tsx';
-import { Form } from '../parts/form.tsx';
 import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { actionsColumn, RowAction } from './row-action.tsx';
@@ -99,18 +98,19 @@ const PASSWORD = {
 function NewUser({ onClose }: { readonly onClose: () => void }) {
   const [name, setName] = useState('');
   const [password, setText] = useState('');
-  const save = async (): Promise<void> => {
-    await createUser(name, password);
-    notify(`Created ${name}`);
-    onClose();
-  };
   return (
-    <Modal opened onClose={onClose} title="New user">
-      <Form action="Create" onSubmit={save} onClose={onClose}>
-        <TextInput {...REQUIRED} label="Name" value={name} onChange={(event) => setName(event.currentTarget.value)} />
-        <TextInput {...PASSWORD} value={password} onChange={(event) => setText(event.currentTarget.value)} />
-      </Form>
-    </Modal>
+    <PlanDialog
+      title="New user"
+      verb="Create"
+      input={name}
+      hint={name === '' || password === '' ? 'Enter a name and a password.' : undefined}
+      send={(confirmation) => createUser(name, password, confirmation)}
+      onApplied={() => notify(`Created ${name}`)}
+      onClose={onClose}
+    >
+      <TextInput {...REQUIRED} label="Name" value={name} onChange={(event) => setName(event.currentTarget.value)} />
+      <TextInput {...PASSWORD} value={password} onChange={(event) => setText(event.currentTarget.value)} />
+    </PlanDialog>
   );
 }
 

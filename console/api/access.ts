@@ -19,8 +19,8 @@ export async function signedInUser(signal?: AbortSignal): Promise<string | undef
 }
 
 /** Fails if the user exists. */
-export function createUser(name: string, password: string): Promise<void> {
-  return put(`users/${encodeURIComponent(name)}`, { password, isNew: true });
+export function createUser(name: string, password: string, confirmation: Confirmation): Promise<Planned> {
+  return put(`users/${encodeURIComponent(name)}`, { password, isNew: true, ...confirmation });
 }
 
 export function setPassword(name: string, password: string, confirmation: Confirmation): Promise<Planned> {
@@ -35,12 +35,12 @@ export function listAcls(signal?: AbortSignal): Promise<FromSchema<typeof aclLis
   return get('acls', { signal });
 }
 
-export function createAcls(acls: readonly Acl[]): Promise<void> {
-  return post('acls', { acls });
+export function createAcls(acls: readonly Acl[], confirmation: Confirmation): Promise<Planned> {
+  return post('acls', { acls, ...confirmation });
 }
 
-export function deleteAcl(acl: Acl): Promise<void> {
-  return remove(withQuery('acls', acl));
+export function deleteAcl(acl: Acl, confirmation: Confirmation): Promise<Planned> {
+  return remove(withQuery('acls', { ...acl, ...confirmation }));
 }
 
 export function listQuotas(signal?: AbortSignal): Promise<FromSchema<typeof quotaList>> {

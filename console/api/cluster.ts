@@ -39,7 +39,7 @@ type Elected = FromSchema<typeof elected>;
 /** Rejects if an election was held but none succeeded. */
 export async function electLeaders(
   wanted: Partial<FromSchema<typeof election>>,
-  confirmation?: Confirmation,
+  confirmation: Confirmation,
 ): Promise<Planned<Elected>> {
   const response = await post<Elected>('cluster/elections', { ...wanted, ...confirmation });
   const error = response.partitions[0]?.error;

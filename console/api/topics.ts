@@ -33,6 +33,11 @@ export async function listTopicNames(signal?: AbortSignal): Promise<ReadonlySet<
   );
 }
 
+export async function countPartitions(signal?: AbortSignal): Promise<ReadonlyMap<string, number>> {
+  const { topics } = await get<TopicList>('topics', { signal });
+  return new Map(topics.map(({ name, partitions }) => [name, partitions]));
+}
+
 /** Topics with offline or under-replicated partitions, by name. */
 export type UnhealthyTopics = ReadonlyMap<string, ListedTopic>;
 

@@ -5,7 +5,7 @@ import { okIcon, warningIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { notify } from '../app/notices.tsx';
 import { counted } from '../format/numbers.ts';
-import { Failure } from '../parts/failure.tsx';
+import { PlanDialog } from '../parts/plan-dialog.tsx';
 import { SuggestedCommands } from '../parts/suggested-commands.tsx';
 
 interface FindingsProps {
@@ -18,15 +18,10 @@ interface FindingsProps {
  * on one line.
  */
 export function Findings({ cluster: { findings, nodes }, onChanged }: FindingsProps) {
-  const [failure, setFailure] = useState<Error>();
+  const [isElecting, setElecting] = useState(false);
   const failing = findings.filter(({ status }) => status !== 'ok');
   const passing = findings.filter(({ status }) => status === 'ok').map(({ text }) => text);
   const misplaced = nodes.reduce((sum, { couldLead }) => sum + couldLead, 0);
-  const elect = async (): Promise<void> => {
-    setFailure(undefined);
-    notify(`Moved ${counted(electedCount(await electLeaders({})), 'leader')}`);
-    onChanged();
-  };
   return (
     <section className="findings" aria-label="Health" aria-live="polite">
       {failing.map(({ status, text, advice, commands = [], isConsequence }) => (
@@ -52,13 +47,24 @@ export function Findings({ cluster: { findings, nodes }, onChanged }: FindingsPr
           <span />
           <p className="muted">{counted(misplaced, 'partition')} not on the preferred leader.</p>
           {canWrite && (
-            <Button variant="default" size="compact-sm" onClick={() => elect().catch(setFailure)}>
+            <Button variant="default" size="compact-sm" onClick={() => setElecting(true)}>
               Balance leaders
             </Button>
           )}
         </div>
       )}
-      {failure !== undefined && <Failure failure={failure} />}
+      {isElecting && (
+        <PlanDialog
+          title="Balance leaders"
+          verb="Move leaders"
+          send={(confirmation) => electLeaders({}, confirmation)}
+          onApplied={(response) => {
+            notify(`Moved ${counted(electedCount(response), 'leader')}`);
+            onChanged();
+          }}
+          onClose={() => setElecting(false)}
+        />
+      )}
     </section>
   );
 }

@@ -23,7 +23,7 @@ export function OperationProgress({ operation, onStopped, onFinish }: OperationP
   if (operation === null) {
     return (
       <p className="muted">
-        No operations have run since this broker started. Operations keep running if you close this page.
+        No operations have run on this broker since it started. Operations keep running if you close this page.
       </p>
     );
   }

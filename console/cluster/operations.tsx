@@ -29,6 +29,7 @@ import {
   upgradeRelease,
 } from './actions.ts';
 import { OperationProgress } from './operation-progress.tsx';
+import { OtherOperations } from './other-operations.tsx';
 
 const FAST_REFRESH_MS = 1000;
 const SLOW_REFRESH_MS = 3000;
@@ -83,7 +84,12 @@ export function Operations() {
   return (
     <>
       <Part title="Operation" loaded={last} buttons={buttons(dataActions)}>
-        {({ operation }) => <OperationProgress operation={operation} onStopped={last.reload} onFinish={setAction} />}
+        {({ operation }) => (
+          <>
+            <OperationProgress operation={operation} onStopped={last.reload} onFinish={setAction} />
+            <OtherOperations />
+          </>
+        )}
       </Part>
       <Part title="Reassignments" loaded={moves} buttons={buttons([cancelMoves])}>
         {(data) => (

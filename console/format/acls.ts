@@ -22,10 +22,7 @@ export function appliesTo({ principal }: Pick<Acl, 'principal'>, user: string): 
   return principal === user || principal === 'User:*';
 }
 
-/** @param acls one or more ACLs that differ only in their operation */
-export function aclSentence(acls: readonly Acl[]): string {
-  const acl = acls[0]!;
-  const operations = acls.map(({ operation }) => spaced(operation)).join(', ');
+export function aclSentence(acl: Acl): string {
   const from = acl.host === '*' ? '' : `, from ${acl.host}`;
-  return `${principalText(acl.principal)} is ${acl.permission === 'allow' ? 'allowed' : 'denied'} ${operations} on ${resourceText(acl)}${from}.`;
+  return `${principalText(acl.principal)} is ${acl.permission === 'allow' ? 'allowed' : 'denied'} ${spaced(acl.operation)} on ${resourceText(acl)}${from}.`;
 }

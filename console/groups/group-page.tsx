@@ -22,7 +22,7 @@ import { rateColumns } from './group-columns.tsx';
 import { GroupState } from './group-state.tsx';
 import { LagTrend } from './lag.tsx';
 import { MembersTable } from './members-table.tsx';
-import { ResetOffsets } from './reset-offsets.tsx';
+import { ResetOffsets, useSeenTopics } from './reset-offsets.tsx';
 
 const REFRESH_MS = 2000;
 
@@ -39,6 +39,8 @@ export function GroupPage({ name }: GroupPageProps) {
   const [dialog, setDialog] = useState<'reset' | 'delete'>();
   const unhealthy = useUnhealthyTopics();
   const findings = useFindings({ group: name }, { withOrdinary: true });
+  const subscribed = group?.members.flatMap((member) => member.topics) ?? [];
+  const topics = useSeenTopics(name, [...subscribed, ...(group?.offsets.map(({ topic }) => topic) ?? [])]);
   const close = (): void => setDialog(undefined);
   // A queue's offsets say nothing of its retries, and resetting or deleting it has other effects.
   if (group?.type === 'share') return <QueuePage name={name} />;
@@ -88,13 +90,7 @@ export function GroupPage({ name }: GroupPageProps) {
         </section>
       )}
       {dialog === 'reset' && group !== undefined && (
-        <ResetOffsets
-          group={name}
-          members={group.members.length}
-          offsets={group.offsets}
-          onClose={close}
-          onDone={reload}
-        />
+        <ResetOffsets group={name} members={group.members.length} topics={topics} onClose={close} onDone={reload} />
       )}
       {dialog === 'delete' && (
         <PlanDialog

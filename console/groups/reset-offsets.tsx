@@ -1,11 +1,14 @@
 import { NativeSelect, TextInput } from '@mantine/core';
-import { useState } from 'react';
-import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import { useMemo, useState } from 'react';
+import { partitionName } from '../../protocol/topic-partition.ts';
 import { type ResetOffset, resetOffsets } from '../api/groups.ts';
+import { countPartitions } from '../api/topics.ts';
 import { notify } from '../app/notices.tsx';
+import { useLoaded } from '../app/use-loaded.ts';
 import { count, counted } from '../format/numbers.ts';
 import { localInput, timeZoneOf } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
+import { Failure } from '../parts/failure.tsx';
 import { PlanDialog } from '../parts/plan-dialog.tsx';
 
 type Target = 'earliest' | 'latest' | 'time' | 'last' | 'offset';
@@ -21,33 +24,51 @@ interface ResetOffsetsProps {
   readonly group: string;
   /** The number of members, which must be zero for a reset. */
   readonly members: number;
-  /** The partitions that the user can choose from. */
-  readonly offsets: readonly TopicPartition[];
+  /** The topics that the group reads, from `useSeenTopics`. */
+  readonly topics: readonly string[];
   readonly note?: string;
   readonly onClose: () => void;
   readonly onDone: () => void;
 }
 
+/**
+ * The topics that a group has been seen to read since its page was opened. The members must stop before a reset, and
+ * the broker then knows only the topics in which they have committed.
+ */
+export function useSeenTopics(group: string, current: readonly string[]): string[] {
+  const seen = useMemo(() => ({ group, topics: new Set<string>() }), [group]);
+  for (const topic of current) seen.topics.add(topic);
+  return [...seen.topics].sort();
+}
+
 /** A dialog for resetting a group's offsets. It previews the new offsets while the user chooses where to reset to. */
-export function ResetOffsets({ group, members, offsets, note, onClose, onDone }: ResetOffsetsProps) {
+export function ResetOffsets({ group, members, topics: seen, note, onClose, onDone }: ResetOffsetsProps) {
   const [target, setTarget] = useState<Target | ''>('');
   const [value, setValue] = useState('');
-  const topics = [...new Set(offsets.map((each) => each.topic))];
-  const [topic, setTopic] = useState(topics.length === 1 ? topics[0]! : '');
+  const [chosen, setTopic] = useState<string>();
   const [partition, setPartition] = useState('');
-  const partitions = offsets.filter((each) => each.topic === topic).map((each) => String(each.partition));
+
+  const { data: partitionCounts, failure, reload } = useLoaded('partition counts', countPartitions);
+  // A consumer can subscribe to a topic that does not exist.
+  const topics = seen.filter((name) => partitionCounts?.has(name) ?? true);
+  const others = [...(partitionCounts?.keys() ?? [])].filter((name) => !topics.includes(name) && !name.startsWith('_'));
+  const topic = chosen ?? (topics.length === 1 ? topics[0]! : '');
+  const partitions = Array.from({ length: partitionCounts?.get(topic) ?? 0 }, (_, at) => String(at));
+
   const reset = {
     to: target === '' ? '' : toOf(target, value),
-    ...(topic === '' ? {} : { topic }),
+    ...(topic === '' ? { topics } : { topic }),
     ...(partition === '' ? {} : { partition: Number(partition) }),
   };
+  const hint = hintOf(target, reset.to, topic !== '' || topics.length > 0);
   return (
     <PlanDialog<{ readonly offsets: readonly ResetOffset[] }>
       title={`Reset offsets of ${group}`}
       verb={(preview) => (preview === undefined ? 'Reset' : `Reset ${counted(preview.offsets.length, 'offset')}`)}
       size="lg"
-      input={reset}
-      hint={reset.to === '' ? 'Choose where the group resumes. Nothing changes until you confirm.' : undefined}
+      // Members commit until they leave, which changes the plan.
+      input={[reset, members]}
+      hint={hint}
       isDangerous
       isDisabled={members > 0}
       send={(confirmation) => resetOffsets(group, reset, confirmation)}
@@ -95,17 +116,19 @@ export function ResetOffsets({ group, members, offsets, note, onClose, onDone }:
             onChange={(event) => setValue(event.currentTarget.value)}
           />
         )}
-        {topics.length > 1 && (
-          <NativeSelect
-            label="Topic"
-            value={topic}
-            onChange={(event) => {
-              setTopic(event.currentTarget.value);
-              setPartition('');
-            }}
-            data={[{ value: '', label: 'All topics in the group' }, ...topics]}
-          />
-        )}
+        <NativeSelect
+          label="Topic"
+          value={topic}
+          onChange={(event) => {
+            setTopic(event.currentTarget.value);
+            setPartition('');
+          }}
+          data={[
+            { value: '', label: topics.length > 0 ? 'All topics in the group' : 'Choose…' },
+            ...topics,
+            ...(others.length > 0 ? [{ group: 'Other topics', items: others }] : []),
+          ]}
+        />
         {topic !== '' && (
           <NativeSelect
             label="Partition"
@@ -116,18 +139,29 @@ export function ResetOffsets({ group, members, offsets, note, onClose, onDone }:
         )}
       </div>
       {note !== undefined && <p className="muted">{note}</p>}
-      {members > 0 && <p className="note">The group has {counted(members, 'member')}. Stop them first.</p>}
+      {failure !== undefined && <Failure failure={failure} retry={reload} />}
+      {hint !== undefined && members > 0 && (
+        <p className="note">The group has {counted(members, 'member')}. Stop them first.</p>
+      )}
     </PlanDialog>
   );
 }
 
-/** Converts the chosen reset option to the API's `to` parameter. */
+function hintOf(target: Target | '', to: string, hasTopic: boolean): string | undefined {
+  if (target === '') return 'Choose where the group resumes. Nothing changes until you confirm.';
+  if (to === '') return target === 'time' ? 'Enter a time.' : 'Enter a whole number, 0 or more.';
+  return hasTopic ? undefined : 'The group has not committed an offset. Choose the topic that it reads.';
+}
+
+/** Converts the chosen reset option to the API's `to` parameter, which is empty if the value is invalid. */
 function toOf(target: Target, value: string): string {
   if (target === 'time') {
     const time = new Date(value);
     return Number.isNaN(time.getTime()) ? '' : time.toISOString();
   }
-  return { earliest: target, latest: target, last: `-${value}`, offset: value }[target];
+  if (target === 'earliest' || target === 'latest') return target;
+  if (!/^\d+$/.test(value)) return '';
+  return target === 'last' ? `-${value}` : value;
 }
 
 const columns: Column<ResetOffset>[] = [

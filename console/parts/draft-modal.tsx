@@ -6,7 +6,7 @@ export function DraftModal({
   onClose,
   children,
   ...props
-}: Pick<ModalProps, 'title' | 'size' | 'onClose' | 'children'>) {
+}: Pick<ModalProps, 'title' | 'size' | 'onClose' | 'children'> & { readonly opened?: true }) {
   const isEdited = useRef(false);
   const close = (): void => {
     if (!isEdited.current || confirm('Discard what you have entered?')) onClose();

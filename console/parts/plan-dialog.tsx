@@ -3,10 +3,12 @@
  * plan no longer holds, nothing is applied, and the dialog shows the new one.
  */
 import { Modal } from '@mantine/core';
-import { type ReactNode, useEffect, useState } from 'react';
+import { type ReactNode, useEffect, useRef, useState } from 'react';
 import { type Confirmation, isPlanChanged, type Planned } from '../api/plans.ts';
+import { ApiError, mayHaveRun } from '../api/request.ts';
 import { count } from '../format/numbers.ts';
 import { Danger, TypeYes } from './danger.tsx';
+import { DraftModal } from './draft-modal.tsx';
 import { Failure } from './failure.tsx';
 import { Form } from './form.tsx';
 import { usePreview } from './use-preview.ts';
@@ -32,6 +34,8 @@ interface PlanDialogProps<Details> {
   readonly isDangerous?: boolean;
   readonly asksForYes?: boolean;
   readonly isDisabled?: boolean;
+  /** Whether to ask before Escape discards what the user has typed. */
+  readonly isDraft?: boolean;
   readonly size?: 'md' | 'lg';
   readonly send: (confirmation: Confirmation) => Promise<Planned<Details>>;
   /** Renders what follows the plan, such as a table. */
@@ -46,6 +50,7 @@ export function PlanDialog<Details>(props: PlanDialogProps<Details>) {
   const { plan: latest, run } = usePreview(input, () => send({ preview: true }));
   const automatic = useAutomaticPreview(run, input, !isPreviewManual && hint === undefined);
   const [typed, setTyped] = useState('');
+  const wasUnanswered = useRef(false);
 
   const preview = hint === undefined ? latest : undefined;
   const plan = preview?.plan;
@@ -56,17 +61,28 @@ export function PlanDialog<Details>(props: PlanDialogProps<Details>) {
     try {
       onApplied(await send({ plan: plan!.id }));
     } catch (failure) {
-      if (!isPlanChanged(failure)) throw failure;
+      if (!(failure instanceof ApiError)) throw failure;
+      if (mayHaveRun(failure)) {
+        wasUnanswered.current = true;
+        throw new Error(`${failure.message} The change may have been applied. It is safe to confirm again.`);
+      }
+
+      // The broker repeats its response to a repeated confirmation, unless it has restarted since.
+      const earlier = wasUnanswered.current ? 'Your earlier attempt may have been applied. ' : '';
+      if (!isPlanChanged(failure)) throw new ApiError(failure.status, failure.error, earlier + failure.message);
       setTyped('');
       await run();
-      throw new Error('Something has changed since the preview, so nothing was applied. Check the new plan.');
+      throw new Error(
+        `${earlier}Something has changed since the preview, so this attempt changed nothing. Check the new plan.`,
+      );
     }
     onClose();
   };
 
   const placeholder = hint ?? (isPreviewManual ? 'Previewing makes no changes.' : 'Nothing changes until you confirm.');
+  const Frame = props.isDraft ? DraftModal : Modal;
   return (
-    <Modal opened onClose={onClose} title={title} size={size}>
+    <Frame opened onClose={onClose} title={title} size={size}>
       <Form
         firstStep={isPreviewManual ? { action: 'Preview', run } : undefined}
         action={typeof verb === 'string' ? verb : verb(preview)}
@@ -91,7 +107,7 @@ export function PlanDialog<Details>(props: PlanDialogProps<Details>) {
         {needsYes && <TypeYes value={typed} onChange={setTyped} />}
         {automatic.failure !== undefined && <Failure failure={automatic.failure} retry={automatic.retry} />}
       </Form>
-    </Modal>
+    </Frame>
   );
 }
 

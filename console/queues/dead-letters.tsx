@@ -107,11 +107,12 @@ function Letters({ name, total, isApproximate, onChange }: LettersProps) {
   const isEmpty = data !== undefined && letters.length === 0 && next === undefined;
   // The last page becomes empty once its dead letters have been retried or discarded.
   if (isEmpty && pages.length > 0) turnTo(pages.slice(0, -1));
-  const position = `${count(before + 1)} to ${count(before + letters.length)}${total === null ? '' : ` of ${estimate(total, isApproximate)}`}`;
+  const position = rangeOf(before, letters.length, next === undefined, total, isApproximate);
   const onResolved = (resolved: { count: number; warning?: string } | undefined): void => {
     setWarning(resolved?.warning);
     notify(`${counted(resolved?.count ?? 0, 'dead letter')} ${asked?.action === 'retry' ? 'retried' : 'discarded'}`);
-    setChecked([]);
+    // After all of them, the earlier pages are gone too.
+    turnTo(asked?.ids === undefined ? [] : pages);
     reload();
     onChange();
   };
@@ -176,6 +177,14 @@ function Letters({ name, total, isApproximate, onChange }: LettersProps) {
       )}
     </>
   );
+}
+
+/** @param before how many dead letters preceded this page when it was opened. Some may have been resolved since */
+function rangeOf(before: number, shown: number, isLast: boolean, total: number | null, isApproximate: boolean): string {
+  if (total === null) return `${count(before + 1)} to ${count(before + shown)}`;
+  const others = Math.max(0, total - shown);
+  const start = isLast && !isApproximate ? others : Math.min(before, others);
+  return `${count(start + 1)} to ${count(start + shown)} of ${estimate(others + shown, isApproximate)}`;
 }
 
 const TITLES = { retry: 'Retry', discard: 'Discard' };

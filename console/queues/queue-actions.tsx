@@ -4,7 +4,7 @@ import { deleteGroup } from '../api/groups.ts';
 import type { Queue } from '../api/queues.ts';
 import { go } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
-import { ResetOffsets } from '../groups/reset-offsets.tsx';
+import { ResetOffsets, useSeenTopics } from '../groups/reset-offsets.tsx';
 import { OpenButton } from '../parts/danger.tsx';
 import { PlanDialog } from '../parts/plan-dialog.tsx';
 
@@ -17,6 +17,10 @@ interface QueueActionsProps {
 export function QueueActions({ queue, onChange }: QueueActionsProps) {
   const { queue: name, workers, partitions } = queue;
   const [dialog, setDialog] = useState<'reset' | 'delete'>();
+  const topics = useSeenTopics(
+    name,
+    partitions.map(({ topic }) => topic),
+  );
   const close = (): void => setDialog(undefined);
   const onDeleted = (): void => {
     notify(`Deleted ${name}`);
@@ -35,7 +39,7 @@ export function QueueActions({ queue, onChange }: QueueActionsProps) {
         <ResetOffsets
           group={name}
           members={workers.length}
-          offsets={partitions.filter(({ topic }) => !topic.startsWith(RETRY_TOPIC_PREFIX))}
+          topics={topics.filter((topic) => !topic.startsWith(RETRY_TOPIC_PREFIX))}
           note="Every message from the new offsets on is delivered again. Retries that are already scheduled still run."
           onClose={close}
           onDone={onChange}

@@ -54,6 +54,7 @@ export function QueuePage({ name }: { readonly name: string }) {
             </p>
           )}
           <Figures queue={queue} />
+          <MissingCounts queue={queue} unhealthy={unhealthy} />
           {queue.deliveredOften.length > 0 && (
             <section className="part">
               <div className="part-head">
@@ -150,6 +151,25 @@ function Figures({ queue }: { readonly queue: Queue }) {
       ))}
     </dl>
   );
+}
+
+interface MissingCountsProps {
+  readonly queue: Queue;
+  readonly unhealthy: UnhealthyTopics | undefined;
+}
+
+/** Explains the dashes among the figures. */
+function MissingCounts({ queue, unhealthy }: MissingCountsProps) {
+  const { waiting, inFlight, retrying, deadLetters, deadLetterTopic, partitions } = queue;
+  if (![waiting, inFlight, retrying, deadLetterTopic === null ? 0 : deadLetters].includes(null)) return null;
+
+  const topics = new Set([...partitions.map(({ topic }) => topic), deadLetterTopic ?? '']);
+  const offline = [...topics].filter((topic) => unhealthy?.get(topic)?.offline);
+  const reason =
+    offline.length > 0
+      ? `partitions of ${offline.join(', ')} have no leader`
+      : 'a topic is missing, a broker did not respond, or you are not authorized to read them';
+  return <p className="note">Some counts are unknown, because {reason}.</p>;
 }
 
 type Often = Queue['deliveredOften'][number];

@@ -50,6 +50,11 @@ export function QueuesPage() {
             keyOf={({ group }) => group}
             empty="No matching queues."
           />
+          {queues.some(({ queue }) => (queue?.waiting ?? null) === null) && (
+            <p className="muted footnote">
+              Dashes are counts that failed to load within three seconds. Open the queue to see why.
+            </p>
+          )}
         </>
       )}
     </>

@@ -1,6 +1,6 @@
 /** Lists, creates and deletes ACLs. Numeric fields use Kafka's codes. */
 
-import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../protocol/acls.ts';
+import { type Acl, AclOperation, AclPermission, aclCodeName, PatternType, ResourceType } from '../../protocol/acls.ts';
 import { DESCRIBE_ACLS, type describeAclsRequest } from '../../protocol/schema/29-describe-acls.ts';
 import { CREATE_ACLS, type createAclsRequest } from '../../protocol/schema/30-create-acls.ts';
 import { DELETE_ACLS } from '../../protocol/schema/31-delete-acls.ts';
@@ -66,5 +66,20 @@ export function filterFor(acl: Acl): Filter {
     hostFilter: acl.host,
     operation: acl.operation,
     permissionType: acl.permissionType,
+  };
+}
+
+/** Replaces an ACL's codes with their names. A code from a newer version of Kafka stays a number. */
+export function namedAcl(acl: Acl) {
+  const nameOf = (codes: Readonly<Record<string, number>>, code: number): string =>
+    (aclCodeName(codes, code) ?? String(code)).toLowerCase();
+  return {
+    principal: acl.principal,
+    permission: nameOf(AclPermission, acl.permissionType),
+    operation: nameOf(AclOperation, acl.operation),
+    resource: nameOf(ResourceType, acl.resourceType),
+    pattern: nameOf(PatternType, acl.patternType),
+    name: acl.resourceName,
+    host: acl.host,
   };
 }

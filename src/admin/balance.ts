@@ -7,8 +7,10 @@ import { suggest } from '../common/text/advice.ts';
 import { count } from '../common/text/wording.ts';
 import type { Layout, Move } from './balancer/layout.ts';
 import { planBalance } from './balancer/plan.ts';
-import { bytesOf } from './balancer/shares.ts';
-import { planned, sampleLayout } from './layout.ts';
+import { bytesOf, sharesOf } from './balancer/shares.ts';
+import { newPlan, type Pins, type Run } from './changes/change.ts';
+import { layoutSteps, pinnedMoves, pinsOfMoves, targetsOf, warningsOf, withCleanup } from './changes/moves.ts';
+import { planned, readLayout, sampleLayout } from './layout.ts';
 import { awaitReassignments, DroppedReassignmentsError, executeReassignments, type Transfer } from './reassignments.ts';
 
 /**
@@ -17,45 +19,63 @@ import { awaitReassignments, DroppedReassignmentsError, executeReassignments, ty
  */
 const MAX_PLANS = 3;
 
-export interface Preview {
+export interface PlannedMoves {
   readonly layout: Layout;
   readonly moves: readonly Move[];
   readonly findings: readonly Finding[];
 }
 
-/** Progress events of a long-running operation. */
-export type RunEvent =
-  | { readonly type: 'step'; readonly text: string }
-  | { readonly type: 'finding'; readonly finding: Finding }
-  | ({ readonly type: 'plan' } & Preview)
-  | {
-      readonly type: 'progress';
-      readonly done: number;
-      readonly moves: number;
-      /** Total bytes copied, including those of reassignments still in progress. */
-      readonly copiedBytes: number;
-      readonly bytes: number;
-    };
-
-export interface RunOptions {
+export interface RunOptions extends Run {
   /** The replication throttle: each broker's maximum send rate and maximum receive rate for reassignments. */
   readonly bytesPerSecond: number;
-  /**
-   * Aborting this signal cancels the ongoing reassignments. The operation then rejects with the signal's reason, and
-   * can be resumed by calling it again.
-   */
-  readonly signal: AbortSignal;
-  readonly onEvent: (event: RunEvent) => void;
 }
 
-/**
- * @param sampleMs how long to measure the partitions' write rates. If it is 0, the plan does not take traffic into
- * account.
- */
-export async function previewBalance(
+interface BalanceRequest extends Omit<RunOptions, 'onEvent'> {
+  /** How long to measure the partitions' write rates. If it is 0, the plan does not take traffic into account. */
+  readonly sampleMs: number;
+}
+
+/** Applies the previewed reassignments and no others. Without a preview, it runs until the cluster is balanced. */
+export function prepareBalance(cluster: Cluster, request: BalanceRequest, pins: Pins) {
+  const detailsOf = ({ layout, moves, findings }: PlannedMoves) => ({
+    moves,
+    brokers: sharesOf(layout, moves),
+    findings,
+  });
+  let previewed: PlannedMoves | undefined;
+  return {
+    async preview() {
+      previewed = await (pins.size === 0 ? computeBalance(cluster, request) : pinnedBalance(cluster, pins));
+      const { layout, moves, findings } = previewed;
+      const steps = layoutSteps(layout, moves);
+      const plan = newPlan({
+        scope: targetsOf(moves),
+        pins: pinsOfMoves(moves),
+        steps,
+        warnings: warningsOf(findings),
+      });
+      return { ...detailsOf(previewed), plan: await withCleanup(cluster, plan), changed: false };
+    },
+    async apply(cluster: Cluster, run: Run) {
+      const options = { ...request, ...run };
+      if (previewed === undefined) return detailsOf(await balanceCluster(cluster, options));
+
+      await awaitEarlierReassignments(cluster, options);
+      await runReassignments(cluster, previewed.moves, options);
+      return detailsOf(previewed);
+    },
+  };
+}
+
+async function pinnedBalance(cluster: Cluster, pins: Pins): Promise<PlannedMoves> {
+  const layout = await readLayout(cluster);
+  return { layout, moves: pinnedMoves(layout, pins, 'replicas'), findings: [] };
+}
+
+async function computeBalance(
   cluster: Cluster,
-  { sampleMs, bytesPerSecond, signal }: Omit<RunOptions, 'onEvent'> & { readonly sampleMs: number },
-): Promise<Preview> {
+  { sampleMs, bytesPerSecond, signal }: BalanceRequest,
+): Promise<PlannedMoves> {
   const layout = await sampleLayout(cluster, sampleMs, signal);
   const { moves } = await planned(cluster, planBalance(layout));
 
@@ -96,30 +116,26 @@ export async function previewBalance(
   return { layout, moves, findings };
 }
 
-/**
- * Resolves when the cluster is balanced. Rejects with the errors of `executeReassignments`.
- * @param options with `confirmed`, runs these reassignments and no others
- */
-export async function balanceCluster(
-  cluster: Cluster,
-  options: RunOptions & { readonly sampleMs: number; readonly confirmed?: Preview | undefined },
-): Promise<void> {
-  if (options.confirmed === undefined) return planAndMove(cluster, () => previewBalance(cluster, options), options);
-  await awaitEarlierReassignments(cluster, options);
-  await runReassignments(cluster, options.confirmed.moves, options);
+/** Resolves when the cluster is balanced. Rejects with the errors of `executeReassignments`. */
+export function balanceCluster(cluster: Cluster, options: BalanceRequest & Run): Promise<PlannedMoves> {
+  return planAndMove(cluster, () => computeBalance(cluster, options), options);
 }
 
-/**
- * Waits for earlier reassignments, then computes a plan and executes it. Replans if any move was skipped or cancelled.
- */
-export async function planAndMove(cluster: Cluster, plan: () => Promise<Preview>, options: RunOptions): Promise<void> {
+/** Waits for earlier reassignments, then plans and executes. Replans if any move was skipped or cancelled. */
+export async function planAndMove(
+  cluster: Cluster,
+  plan: () => Promise<PlannedMoves>,
+  options: RunOptions,
+): Promise<PlannedMoves> {
   const { onEvent } = options;
   for (let plans = 1; ; plans++) {
     await awaitEarlierReassignments(cluster, options);
-    const preview = await plan();
-    onEvent({ type: 'plan', ...preview });
+    const next = await plan();
+    onEvent({ type: 'plan', moves: next.moves });
+    for (const finding of next.findings) onEvent({ type: 'finding', finding });
     try {
-      return await runReassignments(cluster, preview.moves, options);
+      await runReassignments(cluster, next.moves, options);
+      return next;
     } catch (failure) {
       if (!(failure instanceof DroppedReassignmentsError) || plans === MAX_PLANS) throw failure;
       onEvent({ type: 'finding', finding: { status: 'warning', text: `${failure.message}; planning again` } });

@@ -6,16 +6,19 @@ import type { Cluster } from '../client/cluster.ts';
 import { MissingTopicError, throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir, sizesIn } from '../client/resources/log-dirs.ts';
 import { asSteps, awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
+import { newPlan, type Run } from './changes/change.ts';
+import { moveSteps, replicaLosses, targetsOf, withCleanup } from './changes/moves.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';
 import { lastCopyCheck } from './last-copies.ts';
 import { readLayout } from './layout.ts';
-import { type OnRemoved, removeLeftoverThrottles, removeReassignmentThrottles } from './reassignment-throttles.ts';
+import { removeLeftoverThrottles, removeReassignmentThrottles } from './reassignment-throttles.ts';
 import { cancelReassignments, type Transfer } from './reassignments.ts';
 import { listReassignments } from './replicas.ts';
 import { matchPartitions, type PartitionChoice } from './topic-patterns.ts';
 
 /** How long to wait for a broker's replica sizes when listing reassignments. */
 const TIMEOUT_MS = 2_000;
+const SPARED = 'is still being reassigned: cancelling would remove an in-sync replica';
 
 /** An entry in the JSON file that `kafka-reassign-partitions` reads. */
 export interface Assignment extends TopicPartition {
@@ -25,20 +28,29 @@ export interface Assignment extends TopicPartition {
   readonly log_dirs?: readonly string[] | undefined;
 }
 
-export interface ManualReassignments {
-  /** The reassignments to run. Partitions that already have their target replicas are omitted. */
-  readonly moves: Transfer[];
-  readonly logDirs: LogDirMove[];
+export async function prepareReassignments(
+  cluster: Cluster,
+  assignments: readonly Assignment[],
+  bytesPerSecond: number,
+) {
+  const { moves, logDirs } = await planManualReassignments(cluster, assignments);
+  const ofLogDirs = logDirs.map((move) => `${partitionName(move)} moves to ${move.path} on broker ${move.broker}`);
+  const steps = [...moveSteps(moves), ...ofLogDirs];
+  const plan = newPlan({ scope: [targetsOf(moves), logDirs], steps, losses: replicaLosses(moves) });
+  return {
+    preview: async () => ({ moves, logDirs, plan: await withCleanup(cluster, plan), changed: false }),
+    async apply(cluster: Cluster, run: Run) {
+      await runManualReassignments(cluster, assignments, { ...run, bytesPerSecond });
+      return { moves, logDirs };
+    },
+  };
 }
 
 /**
  * Validates all assignments up front, so that none starts if any is invalid. Rejects with the error that the controller
- * would return.
+ * would return. Omits the partitions that already have their target replicas.
  */
-export async function planManualReassignments(
-  cluster: Cluster,
-  assignments: readonly Assignment[],
-): Promise<ManualReassignments> {
+export async function planManualReassignments(cluster: Cluster, assignments: readonly Assignment[]) {
   const { brokers, partitions } = await readLayout(cluster);
   const present = new Map(partitions.map((each) => [partitionName(each), each]));
   const isLive = (id: number): boolean => brokers.some((broker) => broker.id === id && broker.state === 'up');
@@ -132,27 +144,35 @@ export async function describeReassignments(cluster: Cluster) {
  * throttles that are no longer needed. Returns the cancelled reassignments in `moves`, and those that were left running
  * in `spared`.
  */
-export async function cancelManualReassignments(
-  cluster: Cluster,
-  choice: PartitionChoice,
-  dryRun: boolean,
-  onRemoved?: OnRemoved,
-) {
+export async function prepareCancellation(cluster: Cluster, choice: PartitionChoice) {
   const names = new Set((await matchPartitions(cluster, choice)).map(partitionName));
   const isChosen = (each: TopicPartition): boolean => names.has(partitionName(each));
   const chosen = (await describeReassignments(cluster)).filter(isChosen);
-  const cancelled = new Set((await cancelReassignments(cluster, isChosen, dryRun)).map(partitionName));
-  const moves = chosen.filter((move) => cancelled.has(partitionName(move)));
-  // If nothing was cancelled, an earlier run may have been killed before it got here.
-  const unthrottle = () =>
-    cancelled.size > 0
-      ? removeReassignmentThrottles(cluster, { moves, onRemoved })
-      : removeLeftoverThrottles(cluster, onRemoved);
-  if (!dryRun) await cluster.retrying(unthrottle);
-  const ongoing = new Set((await cluster.retrying(() => listReassignments(cluster))).map(partitionName));
+  const among = (partitions: readonly TopicPartition[]) => {
+    const listed = new Set(partitions.map(partitionName));
+    return chosen.filter((move) => listed.has(partitionName(move)));
+  };
   return {
-    moves,
-    spared: chosen.filter((move) => !cancelled.has(partitionName(move)) && ongoing.has(partitionName(move))),
+    async preview() {
+      const moves = among(await cancelReassignments(cluster, isChosen, true));
+      const spared = [...new Set(chosen).difference(new Set(moves))];
+      const steps = moves.map((move) => `${partitionName(move)} stays on ${move.from.join(', ')}`);
+      const warnings = spared.map((move) => `${partitionName(move)} ${SPARED}`);
+      return { moves, spared, plan: newPlan({ scope: targetsOf(moves), steps, warnings }), changed: false };
+    },
+    async apply(cluster: Cluster, { onEvent }: Pick<Run, 'onEvent'>) {
+      const cancelled = await cancelReassignments(cluster, isChosen);
+      const moves = among(cancelled);
+      const onRemoved = asSteps(onEvent);
+      // If nothing was cancelled, an earlier run may have been killed before it got here.
+      await cluster.retrying(() =>
+        cancelled.length > 0
+          ? removeReassignmentThrottles(cluster, { moves, onRemoved })
+          : removeLeftoverThrottles(cluster, onRemoved),
+      );
+      const ongoing = among(await cluster.retrying(() => listReassignments(cluster)));
+      return { moves, spared: [...new Set(ongoing).difference(new Set(moves))], changed: true };
+    },
   };
 }
 

@@ -5,9 +5,9 @@ import { DELETE_RECORDS } from '../../protocol/schema/21-delete-records.ts';
 import { CREATE_PARTITIONS } from '../../protocol/schema/37-create-partitions.ts';
 import { ELECT_LEADERS } from '../../protocol/schema/43-elect-leaders.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
-import type { Cluster } from '../client/cluster.ts';
+import { type Cluster, isTransientFailure } from '../client/cluster.ts';
 import { groupByLeader } from '../client/consume/offsets.ts';
-import { errorOf, throwIfFailed } from '../client/errors.ts';
+import { errorOf, requestError, throwIfFailed } from '../client/errors.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 
 const ELECTION_TYPES = { preferred: ElectionType.PREFERRED, unclean: ElectionType.UNCLEAN };
@@ -67,7 +67,7 @@ export type RecordDeletion = TopicPartition &
  */
 export async function deleteRecordsOfEach(
   cluster: Cluster,
-  partitions: readonly (TopicPartition & { readonly before?: number })[],
+  partitions: readonly (TopicPartition & { readonly before?: number | undefined })[],
   before = HIGH_WATERMARK,
 ): Promise<RecordDeletion[]> {
   const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
@@ -85,7 +85,11 @@ export async function deleteRecordsOfEach(
       const response = await cluster.toLeader(leader, led, DELETE_RECORDS, body);
       return response.topics.flatMap(({ name: topic, partitions: results }) =>
         results.map(({ partitionIndex: partition, errorCode, lowWatermark: earliest }) => {
-          const failure = errorOf({ errorCode }, `DeleteRecords of ${partitionName({ topic, partition })}`);
+          const errorMessage = errorCode === ErrorCode.POLICY_VIOLATION ? compactedAdvice(topic) : null;
+          const failure = errorOf(
+            { errorCode, errorMessage },
+            `DeleteRecords of ${partitionName({ topic, partition })}`,
+          );
           return failure === null ? { topic, partition, earliest } : { topic, partition, failure };
         }),
       );
@@ -95,6 +99,15 @@ export async function deleteRecordsOfEach(
     }
   });
   return (await Promise.all(responses)).flat();
+}
+
+function compactedAdvice(topic: string): string {
+  return `${topic} has cleanup.policy=compact, so its records cannot be deleted. Set its cleanup.policy to compact,delete first`;
+}
+
+/** A leader deletes first and then waits for its followers, so even a timeout or a change of leader may come too late. */
+export function mayHaveDeleted(failure: unknown): boolean {
+  return isTransientFailure(failure) || requestError(failure).error === 'UNKNOWN_SERVER_ERROR';
 }
 
 /** Like `deleteRecordsOfEach`, but rejects if any partition fails. Returns the new log start offsets. */

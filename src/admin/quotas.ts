@@ -39,9 +39,10 @@ export async function alterQuotas(
   cluster: Cluster,
   owner: QuotaOwner,
   changes: readonly (readonly [key: string, value: number | null])[],
+  { validateOnly = false } = {},
 ): Promise<void> {
   const ops = changes.map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }));
-  const body = { entries: [{ entity: entityOf(owner), ops }], validateOnly: false };
+  const body = { entries: [{ entity: entityOf(owner), ops }], validateOnly };
   const { entries } = await (await cluster.any()).send(ALTER_CLIENT_QUOTAS, body);
   for (const entry of entries) throwIfFailed(entry, 'the quota');
 }

@@ -157,17 +157,6 @@ function* batchesOf(moves: readonly Transfer[], bytesPerSecond: number): Generat
   if (batch.length > 0) yield batch;
 }
 
-/** Cancels all reassignments in the cluster with `cancelReassignments`, and removes their throttles. */
-export async function cancelAllReassignments(
-  cluster: Cluster,
-  onRemoved?: OnRemoved,
-): Promise<{ readonly cancelled: number; readonly spared: number }> {
-  const cancelled = await cancelReassignments(cluster, () => true);
-  const moves = cancelled.map((each) => ({ ...each, from: each.origin, to: each.target }));
-  await cluster.retrying(() => removeReassignmentThrottles(cluster, { moves, onRemoved }));
-  return { cancelled: cancelled.length, spared: (await cluster.retrying(() => listReassignments(cluster))).length };
-}
-
 /**
  * Cancels the selected reassignments and returns them. Skips a reassignment if a new replica is in sync but an original
  * one is not, because dropping the new replica could take the partition below `min.insync.replicas` or lose

@@ -3,6 +3,9 @@ import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { alterConfigs, describeConfigs, topicConfigs } from '../client/resources/configs.ts';
+import { roughly } from '../common/config/units.ts';
+import { count } from '../common/text/wording.ts';
+import { newPlan } from './changes/change.ts';
 import { RATES, throttleReassignments } from './reassignment-throttles.ts';
 import { listReassignments } from './replicas.ts';
 import { matchTopics } from './topic-patterns.ts';
@@ -11,7 +14,7 @@ const { BROKER, TOPIC } = ConfigResourceType;
 const REPLICAS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas'] as const;
 
 /** The replication throttles of a cluster. Broker rates apply only to replicas in a topic's throttled replica lists. */
-export interface Throttles {
+interface Throttles {
   /**
    * Each broker's leader send rate and follower receive rate, in bytes per second. An entry whose `broker` is null
    * holds the cluster-wide default.
@@ -73,39 +76,52 @@ export async function hasReassignmentThrottles(cluster: Cluster): Promise<boolea
 
 /**
  * Sets the throttle rate on all live brokers. The rate applies to ongoing reassignments, and to all replicas of the
- * topics that match a pattern in `request.topics`. Returns what was throttled.
+ * topics that match a pattern.
  */
-export async function setThrottle(
-  cluster: Cluster,
-  request: { readonly bytesPerSecond: number; readonly topics: readonly string[]; readonly dryRun: boolean },
-) {
-  const { bytesPerSecond, dryRun } = request;
-  const topics =
-    request.topics.length === 0 ? [] : (await matchTopics(cluster, request.topics)).map(({ name }) => name);
+export async function prepareThrottle(cluster: Cluster, bytesPerSecond: number, patterns: readonly string[]) {
+  const topics = patterns.length === 0 ? [] : (await matchTopics(cluster, patterns)).map(({ name }) => name);
   const brokers = (await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
   const ongoing = await cluster.retrying(() => listReassignments(cluster));
-  for (const id of brokers) await write(cluster, BROKER, `${id}`, `${bytesPerSecond}`, dryRun);
-  for (const topic of topics) await write(cluster, TOPIC, topic, '*', dryRun);
-  const moves = ongoing.map((each) => ({ ...each, from: each.origin, to: each.target }));
-  if (!dryRun) await cluster.retrying(() => throttleReassignments(cluster, moves, bytesPerSecond));
-  return { bytesPerSecond, brokers, topics, moves: moves.length };
+  const writeAll = async (cluster: Cluster, validateOnly: boolean): Promise<void> => {
+    for (const id of brokers) await write(cluster, BROKER, `${id}`, `${bytesPerSecond}`, validateOnly);
+    for (const topic of topics) await write(cluster, TOPIC, topic, '*', validateOnly);
+  };
+
+  const details = { bytesPerSecond, brokers, topics, moves: ongoing.length };
+  const throttled = [count(ongoing.length, 'reassignment'), ...topics].join(', ');
+  const steps = [`${roughly(bytesPerSecond, 'bytes')} per second for ${throttled}`];
+  return {
+    async preview() {
+      await writeAll(cluster, true);
+      return { ...details, plan: newPlan({ scope: details, steps }), changed: false };
+    },
+    async apply(cluster: Cluster) {
+      await writeAll(cluster, false);
+      const moves = ongoing.map((each) => ({ ...each, from: each.origin, to: each.target }));
+      await cluster.retrying(() => throttleReassignments(cluster, moves, bytesPerSecond));
+      return { ...details, changed: true };
+    },
+  };
 }
 
-/**
- * Removes all throttles or, given patterns, only the throttled replica lists of matching topics. Returns what was
- * removed.
- */
-export async function removeThrottles(
-  cluster: Cluster,
-  request: { readonly topics: readonly string[]; readonly dryRun: boolean },
-): Promise<Throttles> {
-  const chosen = new Set((await matchTopics(cluster, request.topics)).map(({ name }) => name));
+/** Removes all throttles or, given patterns, only the throttled replica lists of matching topics. */
+export async function prepareThrottleRemoval(cluster: Cluster, patterns: readonly string[]) {
+  const chosen = new Set((await matchTopics(cluster, patterns)).map(({ name }) => name));
   const all = await listThrottles(cluster);
-  const brokers = request.topics.length === 0 ? all.brokers : [];
+  const brokers = patterns.length === 0 ? all.brokers : [];
   const topics = all.topics.filter(({ topic }) => chosen.has(topic));
-  for (const { topic } of topics) await write(cluster, TOPIC, topic, null, request.dryRun);
-  for (const { broker } of brokers) await write(cluster, BROKER, `${broker ?? ''}`, null, request.dryRun);
-  return { brokers, topics };
+  const writeAll = async (cluster: Cluster, validateOnly: boolean) => {
+    for (const { topic } of topics) await write(cluster, TOPIC, topic, null, validateOnly);
+    for (const { broker } of brokers) await write(cluster, BROKER, `${broker ?? ''}`, null, validateOnly);
+    return { brokers, topics, changed: !validateOnly };
+  };
+
+  const names = [...brokers.map(({ broker }) => `broker ${broker ?? 'default'}`), ...topics.map(({ topic }) => topic)];
+  const plan = newPlan({ scope: [brokers, topics], steps: names.map((name) => `Remove the throttle for ${name}`) });
+  return {
+    preview: async () => ({ ...(await writeAll(cluster, true)), plan }),
+    apply: (cluster: Cluster) => writeAll(cluster, false),
+  };
 }
 
 /** Sets the leader and follower throttle configs. A null value deletes them. */

@@ -7,8 +7,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { isAddress, javaAddress } from '../common/platform/network/ip-address.ts';
 import { splitPrincipal, USER } from '../common/security/principal.ts';
-import { alterQuotas, describeQuotas, type QuotaOwner } from './quotas.ts';
-import { describeUsers } from './users.ts';
+import { type alterQuotas, describeQuotas, type QuotaOwner } from './quotas.ts';
 
 type Rule = Pick<Acl, 'principal' | 'host' | 'resourceType' | 'resourceName' | 'patternType'>;
 
@@ -38,28 +37,7 @@ export function quotaMistake(owner: QuotaOwner): string | undefined {
   return undefined;
 }
 
-/** Rejects with INVALID_REQUEST if setting a password would create a user whose name is a mistake. */
-export async function checkUserName(cluster: Cluster, name: string): Promise<void> {
-  const mistake = userMistake(name);
-  if (mistake === undefined || (await describeUsers(cluster)).some((user) => user.name === name)) return;
-  throw new KafkaError('INVALID_REQUEST', `no user was added: ${mistake}`);
-}
-
-/**
- * Like `alterQuotas`, for an owner that a person has typed. Resolves with the owner that it has changed. A quota that is
- * stored under a mistaken name can be removed, but not set.
- */
-export async function alterMeantQuotas(
-  cluster: Cluster,
-  typed: QuotaOwner,
-  changes: Parameters<typeof alterQuotas>[2],
-): Promise<QuotaOwner> {
-  const owner = await checkedQuotaOwner(cluster, typed, changes);
-  await alterQuotas(cluster, owner, changes);
-  return owner;
-}
-
-/** The owner that `alterMeantQuotas` would change. */
+/** The owner whose quotas a person means to change. Rejects with INVALID_REQUEST if the name is a mistake. */
 export async function checkedQuotaOwner(
   cluster: Cluster,
   typed: QuotaOwner,

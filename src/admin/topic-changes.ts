@@ -14,10 +14,12 @@ import { alterConfigs, describeConfigs, topicConfigs } from '../client/resources
 import type { SystemTopics } from '../common/config/system-topics.ts';
 import { PENDING_MIN_ISR } from '../common/config/topic-keys.ts';
 import { asSteps, awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
+import { newPlan, type Run } from './changes/change.ts';
+import { configLosses, configStep } from './changes/configs.ts';
+import { moveSteps, replicaLosses, targetsOf, withCleanup } from './changes/moves.ts';
 import { MIN_ISR } from './health/partition-health.ts';
 import { readLayout } from './layout.ts';
 import { addPartitions } from './partitions.ts';
-import { configLosses } from './plans/config-plans.ts';
 import { removeLeftoverThrottles } from './reassignment-throttles.ts';
 import type { Transfer } from './reassignments.ts';
 import { replicasFor } from './replicas.ts';
@@ -41,24 +43,6 @@ export interface TopicChangeRequest {
   readonly configs: Readonly<Record<string, string | null>>;
 }
 
-interface Change<Value> {
-  readonly from: Value;
-  readonly to: Value;
-}
-
-/** The planned changes to one topic. Properties that do not change are null. */
-export interface TopicChange {
-  readonly topic: string;
-  readonly partitions: Change<number> | null;
-  /**
-   * The change in replication factor. If the topic's partitions have different replica counts, `from` is the count that
-   * differs most from `to`.
-   */
-  readonly replicationFactor: Change<number> | null;
-  /** The changes to the topic's config overrides. A null value means that the config is inherited from the broker. */
-  readonly configs: (Change<string | null> & { readonly name: string })[];
-}
-
 /**
  * A topic's effective `min.insync.replicas` before, during and after the reassignment. Each value may be a topic
  * override or a broker default.
@@ -76,31 +60,17 @@ interface MinIsr {
   readonly pending: string | null;
 }
 
-export interface TopicPlan {
-  /** The changes, sorted by topic name. Includes topics that need no change. */
-  readonly topics: TopicChange[];
-  readonly topicIds: string[];
-  readonly moves: Transfer[];
-  /** What the config changes would destroy. */
-  readonly losses: string[];
-  readonly minIsrs: ReadonlyMap<string, MinIsr>;
-}
-
 /**
  * Plans the topic changes. Every change is validated against the cluster up front, so that nothing is applied if any of
- * them is invalid.
+ * them is invalid. Each topic has null for what does not change, and a null config value is inherited from the broker.
  * @param onlyIds the topics of an earlier plan, which must not grow to include topics that were created since
  */
-export async function planTopicChanges(
-  cluster: Cluster,
-  request: TopicChangeRequest,
-  onlyIds?: readonly string[],
-): Promise<TopicPlan> {
+export async function planTopicChanges(cluster: Cluster, request: TopicChangeRequest, onlyIds?: readonly string[]) {
   const { partitions: count, replicationFactor: factor } = request;
   const allowed = onlyIds && new Set(onlyIds);
   const matched = (await matchTopics(cluster, request.topics)).filter(({ topicId }) => allowed?.has(topicId) ?? true);
   const moves = factor === undefined ? [] : await movesFor(cluster, matched, factor);
-  const topics: TopicChange[] = [];
+  const topics = [];
   const losses: string[] = [];
   const minIsrs = new Map<string, MinIsr>();
   for (const { name, partitions } of matched) {
@@ -114,6 +84,7 @@ export async function planTopicChanges(
     topics.push({
       topic: name,
       partitions: isGrowing ? { from: partitions.length, to: count } : null,
+      // If the partitions have different replica counts, `from` is the one that differs most.
       replicationFactor: furthest === undefined ? null : { from: furthest, to: factor! },
       configs,
     });
@@ -122,15 +93,40 @@ export async function planTopicChanges(
   return { topics, topicIds: matched.map(({ topicId }) => topicId), moves, losses, minIsrs };
 }
 
-/** Throws INVALID_REQUEST if the plan would damage a system topic. Changing the replication factor is allowed. */
-export function refuseSystemTopicChanges({ topics }: TopicPlan, systemTopics: SystemTopics): void {
-  for (const { topic, partitions, configs } of topics) {
-    if (partitions !== null) systemTopics.refuse(topic, 'adding partitions');
-    systemTopics.rejectConfigChanges(
-      topic,
-      configs.map(({ name, to }) => ({ name, value: to })),
-    );
+/** @param systemTopics refuses damage to these topics, whose replication factor may still change */
+export async function prepareTopicChanges(
+  cluster: Cluster,
+  request: TopicChangeRequest & { readonly bytesPerSecond: number },
+  systemTopics: SystemTopics | undefined,
+) {
+  const planned = await planTopicChanges(cluster, request);
+  const { topics, topicIds, moves, losses } = planned;
+  const steps = moveSteps(moves);
+  for (const { topic, partitions, replicationFactor: factor, configs } of topics) {
+    const values = configs.map(({ name, to }) => ({ name, value: to }));
+    systemTopics?.rejectConfigChanges(topic, values);
+    if (partitions !== null) systemTopics?.refuse(topic, 'adding partitions');
+
+    if (partitions !== null) steps.push(`${topic}: partitions ${partitions.from} → ${partitions.to}`);
+    if (factor !== null) steps.push(`${topic}: replicas ${factor.from} → ${factor.to}`);
+    steps.push(...configs.map((change) => `${topic}: ${configStep(change, 'default')}`));
   }
+
+  const isGrowing = topics.some(({ partitions }) => partitions !== null);
+  const plan = newPlan({
+    scope: [topics, topicIds, targetsOf(moves), losses],
+    steps,
+    warnings: isGrowing ? ['Partitions cannot be removed later, and existing keys may map to other partitions.'] : [],
+    losses: [...losses, ...replicaLosses(moves)],
+  });
+  const isMoving = request.replicationFactor !== undefined;
+  return {
+    preview: async () => ({ topics, moves, plan: isMoving ? await withCleanup(cluster, plan) : plan, changed: false }),
+    async apply(cluster: Cluster, run: Run) {
+      await changeTopics(cluster, request, planned, { ...run, bytesPerSecond: request.bytesPerSecond });
+      return { topics, moves, changed: true };
+    },
+  };
 }
 
 /**
@@ -142,7 +138,7 @@ export function refuseSystemTopicChanges({ topics }: TopicPlan, systemTopics: Sy
 export async function changeTopics(
   cluster: Cluster,
   request: TopicChangeRequest,
-  planned: TopicPlan,
+  planned: Awaited<ReturnType<typeof planTopicChanges>>,
   options: RunOptions,
 ): Promise<void> {
   const names = new Set(planned.topics.map(({ topic }) => topic));
@@ -337,7 +333,7 @@ async function isSuperseded(cluster: Cluster, topic: string, { before, during }:
  * Returns the topics whose new `min.insync.replicas` would exceed their ISR size, after waiting briefly for newly
  * assigned replicas to catch up.
  */
-async function topicsLackingReplicas(cluster: Cluster, minIsrs: TopicPlan['minIsrs']): Promise<string[]> {
+async function topicsLackingReplicas(cluster: Cluster, minIsrs: ReadonlyMap<string, MinIsr>): Promise<string[]> {
   const rising = [...minIsrs].flatMap(([topic, { during, after }]) => (after > during ? [topic] : []));
   let lacking: string[] = [];
   if (rising.length === 0) return lacking;

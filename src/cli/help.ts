@@ -54,6 +54,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'samsa topic alter orders --partitions 12 --config retention.bytes=10GB',
     "samsa topic alter 'orders*' --replication-factor 3 --dry-run",
   ],
+  'topic empty': ['samsa topic empty orders', 'samsa topic empty orders --before 7d --dry-run'],
   'topic delete': ['samsa topic delete orders', 'samsa topic delete orders prices --if-exists --yes'],
   produce: [
     'echo hello | samsa produce orders',

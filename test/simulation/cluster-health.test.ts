@@ -2,10 +2,12 @@
  * Tests what `samsa cluster` reports for unhealthy clusters. `npm run test:compat -- cluster-health` compares more
  * cases with Apache Kafka's tools, using real processes.
  */
+
 import { describe, expect, it, vi } from 'vitest';
-import { planElections } from '../../src/admin/elections.ts';
+import { NO_PINS } from '../../src/admin/changes/change.ts';
+import { prepareElections } from '../../src/admin/elections.ts';
 import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
-import { planNodeRemoval } from '../../src/admin/nodes/removal.ts';
+import { prepareNodeRemoval } from '../../src/admin/nodes/removal.ts';
 import { planReplacement } from '../../src/admin/nodes/replacement.ts';
 import { describeCluster } from '../../src/cli/commands/cluster/overview.ts';
 import { Output } from '../../src/cli/commands/output.ts';
@@ -119,8 +121,10 @@ describe('samsa cluster', () => {
         'samsa cluster replace 3',
       ]);
       await planReplacement(cluster, 3);
-      await expect(planNodeRemoval(cluster, 3)).rejects.toThrow('have no leader to copy from');
-      expect(await planElections(cluster, 'unclean', { topics: [] })).toMatchObject([{ topic: 'single', to: null }]);
+      const removal = prepareNodeRemoval(cluster, 3, { bytesPerSecond: 1, wait: true }, NO_PINS);
+      await expect(removal).rejects.toThrow('have no leader to copy from');
+      const elections = await prepareElections(cluster, 'unclean', { topics: [] });
+      expect((await elections.preview()).partitions).toMatchObject([{ topic: 'single', to: null }]);
     });
   });
 

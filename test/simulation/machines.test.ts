@@ -1,6 +1,6 @@
 /** Tests clusters of several machines, each of which runs `samsa start --brokers N` (ADR 0061). */
 import { expect, test } from 'vitest';
-import { addController, removeController } from '../../src/admin/nodes/controllers.ts';
+import { prepareVoterAddition, prepareVoterRemoval } from '../../src/admin/nodes/controllers.ts';
 import { topicConfigs } from '../../src/client/resources/configs.ts';
 import * as api from '../support/apis.ts';
 import { Machines } from './machines.ts';
@@ -138,8 +138,8 @@ test('manual voter changes are rejected while samsa.auto.voters is enabled, and 
   await world.up('b', { brokers: 2, join: 'a' });
   await world.run(WHILE_MS);
   const byHand = 'samsa.auto.voters=false';
-  await expect(world.ask('a', (cluster) => addController(cluster, 201, { dryRun: false }))).rejects.toThrow(byHand);
-  await expect(world.ask('a', (cluster) => removeController(cluster, 2, false))).rejects.toThrow(byHand);
+  await expect(world.ask('a', (cluster) => prepareVoterAddition(cluster, 201, {}))).rejects.toThrow(byHand);
+  await expect(world.ask('a', (cluster) => prepareVoterRemoval(cluster, 2))).rejects.toThrow(byHand);
   await expect(world.remove('a', 2)).rejects.toThrow('Add a third machine first');
 
   world.machine('b').kill();

@@ -188,6 +188,7 @@ test('a user gets a password, ACLs and a quota', () =>
     await page.getByRole('button', { name: 'New user' }).click();
     await dialog.getByLabel('Name').fill('anna');
     await dialog.getByLabel('Password').fill('secret');
+    await dialog.getByText('Create the user anna').waitFor();
     await page.keyboard.press('Enter');
     await page.getByRole('row', { name: 'anna SCRAM-SHA-256' }).waitFor();
     await seriousOn(page, 'users');

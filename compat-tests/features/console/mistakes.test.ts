@@ -1,14 +1,16 @@
 /** Tests in Chromium that the console shows what is true, and does what it showed, when users or the network slip. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { Consumer } from '@platformatic/kafka';
 import type { Page } from 'playwright-core';
-import { afterAll, test } from 'vitest';
+import { afterAll, onTestFinished, test } from 'vitest';
+import { outputOf, samsaCommand } from '../../harness/commands.ts';
 import { type BodyOf, fetchJson, post } from '../../harness/http.ts';
 import { useBroker } from '../../harness/suite.ts';
 import { until } from '../../harness/wait.ts';
 import { closeBrowser, fitsWindow, onPage, seriousOn } from './browser.ts';
 
-const { url } = await useBroker({
+const { url, address } = await useBroker({
   http: true,
   settings: [
     'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -106,6 +108,76 @@ test('a reset applies the offsets of its preview', async () => {
     await produce('moving', numbered(90));
     await button(page, 'Reset 1 offset').click();
     await page.getByText('90 offsets behind').waitFor();
+  });
+});
+
+test.each(['classic', 'consumer'] as const)(
+  'a reset covers a topic in which a %s member has not committed',
+  async (protocol) => {
+    const topics = [`orders-${protocol}`, `refunds-${protocol}`];
+    const records = [3, 3, 0].map((hours) => ({ value: `${hours}h`, timestamp: Date.now() - hours * 3_600_000 }));
+    for (const topic of topics) await post(`${url}/produce`, { topic, records });
+    await post(`${url}/groups/${protocol}/offsets`, { topic: topics[0], to: 'latest' });
+    const consumer = new Consumer({
+      bootstrapBrokers: [address],
+      clientId: 'billing',
+      groupId: protocol,
+      groupProtocol: protocol,
+    });
+    onTestFinished(() => consumer.close(true));
+    await consumer.consume({ topics, mode: 'committed', fallbackMode: 'latest', autocommit: false });
+
+    await onPage(`${url}/#/groups/${protocol}`, async (page) => {
+      await page.getByRole('row', { name: topics[1]! }).first().waitFor();
+      await button(page, 'Reset offsets').click();
+      await page.getByLabel('To', { exact: true }).selectOption('offset');
+      await page.getByLabel('Offset', { exact: true }).fill('-5');
+      await page.getByText('Enter a whole number, 0 or more').waitFor();
+      await page.getByLabel('To', { exact: true }).selectOption('time');
+      await page.getByText('The group skips 2 offsets').waitFor();
+      await page.getByText('Stop them first').waitFor();
+
+      await consumer.close(true);
+      await button(page, 'Reset 2 offsets').click();
+      await page.getByRole('dialog').waitFor({ state: 'detached' });
+    });
+    const options = ['-G', protocol, '-o', 'latest', '-e', '-f', '%t %s\\n', '-b', address];
+    const output = await outputOf(samsaCommand('consume', ...topics, ...options));
+    assert.deepEqual(
+      output.trim().split('\n').sort(),
+      topics.map((topic) => `${topic} 0h`),
+    );
+  },
+);
+
+test('a confirmation whose response is lost can be repeated, and reports what it did', async () => {
+  await settleJobs('unanswered', 2, { outcome: 'reject' });
+  const work = async (page: Page) => {
+    await page.getByRole('checkbox').nth(1).waitFor();
+    await button(page, 'Discard all').click();
+    await page.getByText('Discard 2 dead letters').waitFor();
+    await page.route(/discard$/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+    await button(page, 'Discard').click();
+    await page.getByText('The change may have been applied').waitFor();
+    await button(page, 'Discard').click();
+    await page.getByText('2 dead letters discarded').waitFor();
+  };
+  await onPage(`${url}/#/queues/unanswered`, work, permitsFailures);
+});
+
+test('a long topic name leaves space for the error, and the pager follows Retry all', async () => {
+  const queue = 'long-name.'.repeat(12);
+  await settleJobs(queue, 52, { outcome: 'reject' });
+  await onPage(`${url}/#/queues/${queue}`, async (page) => {
+    await page.getByText('1 to 50 of 52').waitFor();
+    assert.ok((await page.locator('.handler-error').first().boundingBox())!.width > 150);
+    await button(page, 'Next page').click();
+    await page.getByText('51 to 52 of 52').waitFor();
+    await button(page, 'Retry all').click();
+    await page.getByText('Retry 52 dead letters').waitFor();
+    await settleJobs(queue, 51, { outcome: 'reject' });
+    await button(page, 'Retry').click();
+    await page.getByText('1 to 50 of 51').waitFor();
   });
 });
 
@@ -284,7 +356,6 @@ test('the access pages refuse an existing user and a useless ACL, and list the r
     await setPassword('bob');
     await dialog.getByLabel('Name').fill('bob');
     await dialog.getByLabel('Password').fill('other');
-    await button(page, 'Create').click();
     await dialog.getByText('bob already exists').waitFor();
     await button(page, 'Cancel').click();
 
@@ -296,7 +367,6 @@ test('the access pages refuse an existing user and a useless ACL, and list the r
     await dialog.getByLabel('User', { exact: true }).fill('ann ');
     await dialog.getByLabel('Name', { exact: true }).fill('t');
     await dialog.getByLabel('read', { exact: true }).check();
-    await button(page, 'Add').click();
     await dialog.getByText('has a space around its name').waitFor();
   };
   await onPage(`${url}/#/access`, work, permitsFailures);
@@ -465,7 +535,6 @@ test('the access pages refuse a quota and a user that match nobody, and correct 
       await button(page, 'New quota').click();
       await dialog.getByLabel('User', { exact: true }).fill('default');
       await dialog.getByLabel('Writes').fill('10 MB');
-      await button(page, 'Save').click();
       await dialog.getByText('For the default quota, write <default>').waitFor();
       await dialog.getByLabel('User', { exact: true }).fill('User:carol ');
       await button(page, 'Save').click();
@@ -475,7 +544,6 @@ test('the access pages refuse a quota and a user that match nobody, and correct 
       await button(page, 'New user').click();
       await dialog.getByLabel('Name').fill('carol ');
       await dialog.getByLabel('Password').fill('secret');
-      await button(page, 'Create').click();
       await dialog.getByText('Write it as "carol"').waitFor();
     },
     permitsFailures,

@@ -73,6 +73,10 @@ test('an operation that a restart interrupts shows what remains, and can be fini
     async () => (await fetchJson<BodyOf<'moveList'>>(`${before}/cluster/moves`)).moves.length === 1,
   );
 
+  await onPage(`${await consoleOf(2)}/#/cluster/operations`, (page) =>
+    page.getByText('Broker 1 has an unfinished operation: Partition reassignment').waitFor(),
+  );
+
   await cluster.node(1).stop();
   await cluster.node(1).start();
   const url = await consoleOf(1);

@@ -7,20 +7,15 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { durationMs } from '../../../src/broker/config/share-group-config.ts';
-import { UsageError } from '../../../src/cli/commands/arguments.ts';
-import { parseTopics } from '../../../src/cli/commands/group.ts';
+import { parseTopicSelection, UsageError } from '../../../src/cli/commands/arguments.ts';
 import type { Session } from '../../../src/cli/commands/session.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { parseInstant } from '../../../src/client/consume/iso-time.ts';
 import type { OffsetSpec } from '../../../src/client/consume/offset-spec.ts';
+import { deleteOffsets } from '../../../src/client/groups/delete-offsets.ts';
 import { deleteGroup, findGroup, type Group, lagsOf, listGroups } from '../../../src/client/groups/groups.ts';
-import {
-  deleteOffsets,
-  moveOffsets,
-  type OffsetMove,
-  planReset,
-  selectedPartitions,
-} from '../../../src/client/groups/reset-offsets.ts';
+import { moveOffsets, type OffsetMove, planReset } from '../../../src/client/groups/reset-offsets.ts';
+import { selectedPartitions } from '../../../src/client/groups/topic-selection.ts';
 import { DURATION } from '../../../src/common/config/value-rules.ts';
 import {
   CONNECTION,
@@ -125,7 +120,7 @@ async function removeOffsets(session: Session, options: Options): Promise<void> 
   const id = options.required('group');
   const rows: Row[] = [];
   const selected: TopicPartition[] = [];
-  for (const { topic, partitions } of parseTopics(options.all(options.oneOf(['topic'])))) {
+  for (const { topic, partitions } of options.all(options.oneOf(['topic'])).map(parseTopicSelection)) {
     try {
       const named = partitions?.map((partition) => ({ topic, partition }));
       selected.push(...(named ?? (await selectedPartitions(session.cluster, [{ topic }]))));
@@ -167,7 +162,9 @@ async function reset(session: Session, options: Options): Promise<void> {
       continue;
     }
     const moves = await movesOf(options, async (spec) => {
-      const all = await planReset(cluster, id, spec, parseTopics(options.all('topic'))).catch(ignoreGroupNotFound);
+      const all = await planReset(cluster, id, spec, options.all('topic').map(parseTopicSelection)).catch(
+        ignoreGroupNotFound,
+      );
       return all?.filter(({ from }) => hasNamedTopics || from !== null) ?? [];
     });
     if (options.has('execute') && moves.length > 0) await moveOffsets(cluster, id, moves);

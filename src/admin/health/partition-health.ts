@@ -215,7 +215,7 @@ function downBrokers(
   const advice = replicas.length > 0 ? start : `${start} While a broker is down, ${effects}.`;
   const commands: SuggestedCommand[] = [];
   if (controllers?.isActive === true) {
-    // Apply the same preconditions as `planReplacement` and `planNodeRemoval`, so that the advice suggests only
+    // Apply the same preconditions as `planReplacement` and `prepareNodeRemoval`, so that the advice suggests only
     // commands that would succeed.
     const isSafeToEmpty = ({ leaderId, replicaNodes }: Partition): boolean =>
       leaderId >= 0 || replicaNodes.length === 1;

@@ -8,6 +8,7 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
 import { type Endpoint, parseEndpoints } from '../../common/config/listeners.ts';
 import { hostAndPort } from '../../common/net/address.ts';
+import { newPlan } from '../changes/change.ts';
 import { describeBrokers } from '../health/cluster-health.ts';
 import { quorumOf, quorumOrReason, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
@@ -17,17 +18,6 @@ import { checkQuorum, choosesVoters, joinsByItself, membershipOf, removeVoter } 
 const TIMEOUT_MS = 5_000;
 const BY_HAND = 'To manage them manually, restart all controllers with samsa.auto.voters=false.';
 const ANY_HOST = ['', '0.0.0.0', '::'];
-
-/**
- * The sorted voter IDs before and after a change. The two lists are equal if the change had no effect or only replaced
- * a directory ID.
- */
-export interface VoterChange {
-  readonly node: number;
-  readonly from: number[];
-  readonly to: number[];
-  readonly isNeeded: boolean;
-}
 
 /** The voters, plus running controllers that are observers. A node whose disk was replaced can appear as both. */
 export async function listControllers(cluster: Cluster) {
@@ -55,7 +45,6 @@ export async function listControllers(cluster: Cluster) {
 interface Addition {
   /** The node's controller listener address. It can be discovered only if the node is also a broker. */
   readonly address?: Address | undefined;
-  readonly dryRun: boolean;
   /**
    * Whether the node was a voter under its old directory ID when the caller last checked. The active controller may
    * since have removed that voter entry.
@@ -66,11 +55,7 @@ interface Addition {
 /**
  * Adds a running controller as a voter. If its disk was replaced, first removes the voter with the old directory ID.
  */
-export async function addController(
-  cluster: Cluster,
-  id: number,
-  { address, dryRun, hadVote = false }: Addition,
-): Promise<VoterChange> {
+export async function prepareVoterAddition(cluster: Cluster, id: number, { address, hadVote = false }: Addition) {
   const refuse = (why: string) => new KafkaError('INVALID_REQUEST', `node ${id} cannot become a voter: ${why}`);
   const { currentVoters, observers, leaderId, nodes } = await cluster.retrying(() => quorumOf(cluster));
   const voters = currentVoters.map(replicaOf);
@@ -81,7 +66,7 @@ export async function addController(
     .map(replicaOf)
     .filter((each) => each.nodeId === id && !isSilent(each, voters) && each.lastFetchMs > (earlier?.lastFetchMs ?? -1))
     .sort((a, b) => b.lastFetchMs - a.lastFetchMs);
-  if (earlier !== undefined && observer === undefined) return { node: id, from, to: from, isNeeded: false };
+  if (earlier !== undefined && observer === undefined) return voterChange(id, from, from);
 
   if ((await membershipOf(cluster, leaderId)).vote?.isStatic) {
     throw refuse('the voters are static. Run `samsa cluster features upgrade kraft.version=1` first.');
@@ -110,26 +95,25 @@ export async function addController(
     }
   }
 
-  const change = { node: id, from, to: [...new Set([...from, id])].sort((a, b) => a - b), isNeeded: true };
-  if (dryRun) return change;
-
-  if (earlier !== undefined) await removeVoter(cluster, id, earlier.directoryId);
-  await cluster.retrying(async () => {
-    const { clusterId } = await cluster.metadata([]);
-    const voter = { voterId: id, voterDirectoryId: observer.directoryId, listeners };
-    const body = { clusterId, timeoutMs: cluster.config.requestTimeoutMs, ...voter };
-    const response = await (await cluster.any()).send(ADD_RAFT_VOTER, body);
-    if (response.errorCode !== ErrorCode.DUPLICATE_VOTER) throwIfFailed(response, `the addition of voter ${id}`);
+  const to = [...new Set([...from, id])].sort((a, b) => a - b);
+  return voterChange(id, from, to, async (cluster) => {
+    if (earlier !== undefined) await removeVoter(cluster, id, earlier.directoryId);
+    await cluster.retrying(async () => {
+      const { clusterId } = await cluster.metadata([]);
+      const voter = { voterId: id, voterDirectoryId: observer.directoryId, listeners };
+      const body = { clusterId, timeoutMs: cluster.config.requestTimeoutMs, ...voter };
+      const response = await (await cluster.any()).send(ADD_RAFT_VOTER, body);
+      if (response.errorCode !== ErrorCode.DUPLICATE_VOTER) throwIfFailed(response, `the addition of voter ${id}`);
+    });
   });
-  return change;
 }
 
 /** Removes a voter if the remaining voters still have a majority. The node keeps running and keeps its replicas. */
-export async function removeController(cluster: Cluster, id: number, dryRun: boolean): Promise<VoterChange> {
+export async function prepareVoterRemoval(cluster: Cluster, id: number) {
   const { currentVoters, leaderId } = await cluster.retrying(() => quorumOf(cluster));
   const from = currentVoters.map(({ replicaId }) => replicaId).sort((a, b) => a - b);
   const node = await membershipOf(cluster, id);
-  if (node.vote === null) return { node: id, from, to: from, isNeeded: false };
+  if (node.vote === null) return voterChange(id, from, from);
   checkQuorum(id, node, false);
   if (node.isBroker && node.isRunning && (await joinsByItself(cluster, id))) {
     const advice = (await choosesVoters(cluster, leaderId))
@@ -137,8 +121,30 @@ export async function removeController(cluster: Cluster, id: number, dryRun: boo
       : 'Stop it, or restart it without controller.quorum.auto.join.enable.';
     throw new KafkaError('INVALID_REQUEST', `node ${id} would rejoin the quorum. ${advice}`);
   }
-  if (!dryRun) await removeVoter(cluster, id, node.vote.directoryId);
-  return { node: id, from, to: from.filter((voter) => voter !== id), isNeeded: true };
+  const { directoryId } = node.vote;
+  const to = from.filter((voter) => voter !== id);
+  return voterChange(id, from, to, (cluster) => removeVoter(cluster, id, directoryId));
+}
+
+/**
+ * @param to the sorted voter IDs afterwards, which equal `from` if only a directory ID is replaced
+ * @param work undefined if no change is needed
+ */
+function voterChange(node: number, from: number[], to: number[], work?: (cluster: Cluster) => Promise<void>) {
+  const steps = work === undefined ? [] : [`Voters: ${from.join(', ')} → ${to.join(', ')}`];
+  const plan = newPlan({
+    scope: [node, steps],
+    steps,
+    warnings: to.length === 2 ? ['A quorum of two voters cannot tolerate a failure. Use one voter or three.'] : [],
+    losses: to.length < from.length ? ['A smaller quorum may tolerate fewer controller failures.'] : [],
+  });
+  return {
+    preview: async () => ({ from, to, plan, changed: false }),
+    async apply(cluster: Cluster) {
+      await work?.(cluster);
+      return { from, to, changed: work !== undefined };
+    },
+  };
 }
 
 /**

@@ -6,6 +6,9 @@ import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { listFeatures } from '../../client/resources/features.ts';
 import { retry } from '../../common/async/retry.ts';
+import { newPlan } from '../changes/change.ts';
+
+const LOSS = 'Upgrades are often irreversible, and a downgrade can break clients that use the feature.';
 
 const UPGRADE_TYPES = {
   upgrade: UpgradeType.UPGRADE,
@@ -25,7 +28,7 @@ const VOTERS_POLL_MS = 250;
  */
 const VOTERS_UNKNOWN = 'not all of the voters support it';
 
-export interface FeatureRequest {
+interface FeatureRequest {
   readonly direction: keyof typeof UPGRADE_TYPES;
   /**
    * The feature levels of the target release. An upgrade skips any feature whose current level is higher, and a
@@ -34,15 +37,14 @@ export interface FeatureRequest {
   readonly release?: ReadonlyMap<string, number> | undefined;
   /** The target levels of individual features, by feature name. They take precedence over the levels in `release`. */
   readonly levels: ReadonlyMap<string, number>;
-  readonly dryRun: boolean;
 }
 
 /**
- * Updates feature levels and returns the changes. The controller validates them, even in a dry run, and since Kafka 4.0
+ * The controller validates the changes of feature levels, even for a preview, and since Kafka 4.0
  * applies them atomically. Rejects with INVALID_UPDATE_VERSION if they are invalid. A `kraft.version` upgrade waits
  * briefly for the voters to report their directory IDs.
  */
-export async function changeFeatures(cluster: Cluster, { direction, release, levels, dryRun }: FeatureRequest) {
+export async function prepareFeatureChange(cluster: Cluster, { direction, release, levels }: FeatureRequest) {
   const { features } = await listFeatures(cluster);
   const levelOf = (name: string): number => features.find(({ feature }) => feature === name)?.level ?? 0;
   for (const name of levels.keys()) {
@@ -55,21 +57,34 @@ export async function changeFeatures(cluster: Cluster, { direction, release, lev
   const changes = [...new Map([...ofRelease, ...levels])]
     .map(([feature, to]) => ({ feature, from: levelOf(feature), to }))
     .filter(({ from, to }) => from !== to);
-  if (changes.length === 0) return changes;
+
   const upgradeType = UPGRADE_TYPES[direction];
   const featureUpdates = changes.map(({ feature, to }) => ({ feature, maxVersionLevel: to, upgradeType }));
-  const update = async (): Promise<void> => {
-    const body = { timeoutMs: cluster.config.requestTimeoutMs, featureUpdates, validateOnly: dryRun };
+  const update = async (cluster: Cluster, validateOnly: boolean): Promise<void> => {
+    if (changes.length === 0) return;
+    const body = { timeoutMs: cluster.config.requestTimeoutMs, featureUpdates, validateOnly };
     const response = await (await cluster.any()).send(UPDATE_FEATURES, body);
     for (const result of [response, ...response.results]) throwIfFailed(result, 'the feature update');
   };
-  await whenVotersAreKnown(cluster, () => cluster.retrying(update));
-  return changes;
+  const steps = changes.map(({ feature, from, to }) => `${feature}: ${from} → ${to}`);
+  const plan = newPlan({ scope: changes, steps, losses: changes.length > 0 ? [LOSS] : [] });
+  return {
+    async preview() {
+      await whenVotersAreKnown(cluster, () => update(cluster, true));
+      return { features: changes, plan, changed: false };
+    },
+    async apply(cluster: Cluster) {
+      await whenVotersAreKnown(cluster, () => update(cluster, false));
+      return { features: changes, changed: changes.length > 0 };
+    },
+  };
 }
 
-function whenVotersAreKnown({ ports: { clock } }: Cluster, update: () => Promise<void>): Promise<void> {
+function whenVotersAreKnown(cluster: Cluster, update: () => Promise<void>): Promise<void> {
+  const { clock } = cluster.ports;
+  const attempt = () => cluster.retrying(update);
   const endMs = clock.monotonic() + VOTERS_TIMEOUT_MS;
-  return retry(clock, update, (cause) => {
+  return retry(clock, attempt, (cause) => {
     if (!(cause instanceof KafkaError && cause.message.includes(VOTERS_UNKNOWN))) throw cause;
     if (clock.monotonic() >= endMs) {
       const advice = 'All voters must be running; `samsa cluster controllers` shows them.';

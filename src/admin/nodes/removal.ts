@@ -3,15 +3,18 @@
  * (ADR 0057).
  */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
+import { comparePartitions, partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { describeLogDirs } from '../../client/resources/log-dirs.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { someOf } from '../../common/text/wording.ts';
-import { type Preview, planAndMove, type RunOptions } from '../balance.ts';
+import { type PlannedMoves, planAndMove, type RunOptions } from '../balance.ts';
 import type { Plan } from '../balancer/layout.ts';
 import { planRemoval } from '../balancer/plan.ts';
+import { sharesOf } from '../balancer/shares.ts';
+import { newPlan, type Pins, type Run } from '../changes/change.ts';
+import { layoutSteps, pinnedMoves, pinsOfMoves, targetsOf, withCleanup } from '../changes/moves.ts';
 import { setExcluded } from '../excluded-brokers.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
@@ -31,25 +34,50 @@ const POLL_MS = 1_000;
 const STOP_TIMEOUT_MS = 60_000;
 const MAX_NAMES = 10;
 
-/** Previews a node removal. Rejects with a `KafkaError` that explains why the node cannot be removed. */
-export async function planNodeRemoval(
+/**
+ * Rejects with a `KafkaError` that explains why the node cannot be removed.
+ * @param pins choose the new brokers of the partitions that must leave the node
+ */
+export async function prepareNodeRemoval(
   cluster: Cluster,
   id: number,
-): Promise<Preview & { readonly isVoter: boolean; readonly isBroker: boolean }> {
-  const { node } = await checkedNode(cluster, id);
-  return { ...(await planEmptying(cluster, id)), isVoter: node.vote !== null, isBroker: node.isBroker };
+  request: { readonly bytesPerSecond: number; readonly wait: boolean },
+  pins: Pins,
+) {
+  const { vote, isBroker } = (await checkedNode(cluster, id)).node;
+  const { layout, moves: needed } = await planEmptying(cluster, id);
+  const pinned = new Map(pinnedMoves(layout, pins, 'leaving').map((move) => [partitionName(move), move]));
+  const moves = needed.map((move) => pinned.get(partitionName(move)) ?? move).sort(comparePartitions);
+
+  const isVoter = vote !== null;
+  const steps: string[] = [];
+  if (isVoter) steps.push(`node ${id} leaves the quorum`);
+  if (isVoter || isBroker) steps.push(`node ${id} is unregistered when it has stopped`);
+  const plan = newPlan({
+    scope: [id, steps, targetsOf(moves)],
+    pins: pinsOfMoves(moves),
+    steps: [...layoutSteps(layout, moves), ...steps],
+    losses: steps.length > 0 ? ['All replicas move off the node, and it leaves the cluster.'] : [],
+  });
+
+  const details = { moves, brokers: sharesOf(layout, moves), steps, isVoter, isBroker, changed: false };
+  const confirmed = pins.size === 0 ? undefined : { layout, moves, findings: [] };
+  return {
+    preview: async () => ({ ...details, plan: await withCleanup(cluster, plan) }),
+    apply: (cluster: Cluster, run: Run) => removeNode(cluster, id, { ...request, ...run, confirmed }),
+  };
 }
 
 /**
  * Moves all replicas off a node, removes the node from the quorum and unregisters it. Rejects with the errors of
- * `planNodeRemoval` and `executeReassignments`.
+ * `prepareNodeRemoval` and `executeReassignments`.
  * @param options if `wait` is set, waits until the node has stopped. Otherwise, resolves with `empty` if the node has
  * been drained but is still running. `confirmed` are the reassignments to begin with
  */
 export async function removeNode(
   cluster: Cluster,
   id: number,
-  options: RunOptions & { readonly wait: boolean; readonly confirmed?: Preview | undefined },
+  options: RunOptions & { readonly wait: boolean; readonly confirmed?: PlannedMoves | undefined },
 ): Promise<'empty' | 'removed'> {
   const { signal, onEvent, wait } = options;
   const succeed = (text: string): void => onEvent({ type: 'finding', finding: { status: 'ok', text } });
@@ -119,14 +147,14 @@ function checkAllVisible(cluster: Cluster, id: number): Promise<void> {
   });
 }
 
-async function planEmptying(cluster: Cluster, id: number): Promise<Preview> {
+async function planEmptying(cluster: Cluster, id: number): Promise<PlannedMoves> {
   const layout = await readLayout(cluster, id);
   const { moves, stuck } = await planned(cluster, planRemoval(layout));
   checkStuck(id, stuck);
   return { layout, moves, findings: [] };
 }
 
-async function empty(cluster: Cluster, id: number, options: RunOptions, confirmed?: Preview): Promise<void> {
+async function empty(cluster: Cluster, id: number, options: RunOptions, confirmed?: PlannedMoves): Promise<void> {
   const pending = confirmed === undefined ? [] : [confirmed];
   for (;;) {
     // Cancel reassignments that would add replicas to this broker. They are pointless now, and would never complete if

@@ -16,35 +16,43 @@ import { count } from '../../common/text/wording.ts';
 import { asSteps, type RunOptions } from '../balance.ts';
 import type { PartitionLayout } from '../balancer/layout.ts';
 import { bytesOf } from '../balancer/shares.ts';
+import { newPlan, type Run } from '../changes/change.ts';
+import { warningsOf, withCleanup } from '../changes/moves.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { readLayout } from '../layout.ts';
 import { removeReassignmentThrottles, throttleReassignments } from '../reassignment-throttles.ts';
-import { addController, listControllers } from './controllers.ts';
+import { listControllers, prepareVoterAddition } from './controllers.ts';
 import { choosesVoters, membershipOf } from './membership.ts';
 import { firstNames } from './removal.ts';
 
 const POLL_MS = 1_000;
 
-export interface Replacement {
-  readonly isRunning: boolean;
-  /**
-   * Whether the node must be added as a voter again, because the voter set lists it under an old directory ID that no
-   * longer fetches from the active controller, or because an interrupted replacement has removed that entry.
-   */
-  readonly needsVote: boolean;
-  /** The number and total size of the replicas that the node must copy from other brokers. */
-  readonly replicas: number;
-  readonly bytes: number;
-  /** Findings that list the partitions whose records were lost when the disk failed. */
-  readonly findings: readonly Finding[];
+export async function prepareReplacement(
+  cluster: Cluster,
+  id: number,
+  request: { readonly bytesPerSecond: number; readonly address?: Address | undefined },
+) {
+  const replacement = await planReplacement(cluster, id);
+  const { isRunning, needsVote, replicas, bytes, findings } = replacement;
+  const steps: string[] = [];
+  if (!isRunning) steps.push(`node ${id} must start with an empty disk`);
+  if (needsVote) steps.push(`node ${id} becomes a voter again`);
+  if (replicas > 0) steps.push(`node ${id} is copying ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`);
+  const plan = newPlan({
+    scope: [id, isRunning, needsVote, findings.map(({ text }) => text)],
+    steps,
+    warnings: warningsOf(findings),
+    losses: isRunning ? [] : ['The node starts with an empty disk. Messages that no other broker has are lost.'],
+  });
+  return {
+    preview: async () => ({ ...replacement, steps, plan: await withCleanup(cluster, plan) }),
+    apply: (cluster: Cluster, run: Run) => replaceNode(cluster, id, { ...request, ...run }),
+  };
 }
 
-/**
- * Previews a replacement. Rejects with a `KafkaError` if the node does not exist, or if starting it would cause data
- * loss.
- */
-export async function planReplacement(cluster: Cluster, id: number): Promise<Replacement> {
+/** Rejects with a `KafkaError` if the node does not exist, or if starting it would cause data loss. */
+export async function planReplacement(cluster: Cluster, id: number) {
   const { isBroker, isRunning, vote } = await membershipOf(cluster, id);
   const own = await replicasOf(cluster, id);
   if (!isBroker && !isRunning && vote === null && own.length === 0) {
@@ -72,6 +80,7 @@ export async function planReplacement(cluster: Cluster, id: number): Promise<Rep
   };
   return {
     isRunning,
+    // The voter set lists the node under an old directory ID, or an interrupted replacement has removed that entry.
     needsVote:
       vote === null
         ? await hasLostVote(cluster, id)
@@ -84,7 +93,7 @@ export async function planReplacement(cluster: Cluster, id: number): Promise<Rep
 
 /**
  * Waits for the node to start, re-adds it as a voter with its new directory ID, and throttles its replicas until they
- * are in sync. Rejects with the errors of `planReplacement` and `addController`.
+ * are in sync. Rejects with the errors of `planReplacement` and `prepareVoterAddition`.
  * @param options `address` is the new controller listener address, for a controller-only node whose address has changed
  */
 export async function replaceNode(
@@ -117,7 +126,7 @@ async function replaceVoter(
       const advice = `Run \`samsa cluster controllers add ${id} HOST:PORT\`, and then this command again.`;
       throw new KafkaError('INVALID_REQUEST', `node ${id} is not a voter, and its address is unknown. ${advice}`);
     }
-    await addController(cluster, id, { address, dryRun: false });
+    await (await prepareVoterAddition(cluster, id, { address })).apply(cluster);
     return onEvent({ type: 'step', text: `node ${id} is a voter again` });
   }
 
@@ -127,12 +136,8 @@ async function replaceVoter(
   // address.
   const earlier = isBroker ? undefined : nodes.find(({ nodeId }) => nodeId === id)?.listeners[0];
   for (; await hasDeadVote(cluster, id); await sleep(cluster.ports.clock, POLL_MS, signal)) {
-    const { isNeeded } = await addController(cluster, id, {
-      address: address ?? earlier,
-      dryRun: false,
-      hadVote: true,
-    });
-    if (isNeeded) return onEvent({ type: 'step', text: `node ${id} is a voter again` });
+    const addition = await prepareVoterAddition(cluster, id, { address: address ?? earlier, hadVote: true });
+    if ((await addition.apply(cluster)).changed) return onEvent({ type: 'step', text: `node ${id} is a voter again` });
   }
 }
 

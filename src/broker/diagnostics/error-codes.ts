@@ -1,5 +1,6 @@
 /** What the errors in responses say about an application. */
 
+import { AclOperation, aclCodeName, ResourceType } from '../../../protocol/acls.ts';
 import { type ErrorName, isRetriable } from '../../../protocol/errors.ts';
 import type { SuggestedCommand } from '../../../protocol/samsa/advice.ts';
 import { suggest } from '../../common/text/advice.ts';
@@ -65,13 +66,14 @@ const ANY_API = /./;
 const DENIED: Explanation = {
   cause: 'No ACL allows this request',
   fix: () => "Add an ACL for the client's principal.",
-  commandsFor: () => [
-    suggest('Find its principal', 'samsa clients'),
-    suggest(
-      'Allow the operation on a resource, such as --topic orders',
-      'samsa acl add --principal PRINCIPAL --operation OPERATION RESOURCE',
-    ),
-  ],
+  commandsFor({ lacks }) {
+    if (lacks === undefined) return [suggest('See the ACLs', 'samsa acl list')];
+    const word = (codes: Record<string, number>, code: number) =>
+      aclCodeName(codes, code)!.toLowerCase().replaceAll('_', '-');
+    const name = lacks.resourceType === ResourceType.CLUSTER ? [] : [lacks.name];
+    const rule = shellCommand`--operation ${word(AclOperation, lacks.operation)} --${word(ResourceType, lacks.resourceType)} ${name}`;
+    return [suggest('Allow it', shellCommand`samsa acl add --principal ${lacks.principal} ${rule}`)];
+  },
   // Applications often try to create their topics, and carry on if they may not.
   isMistakeIn: /^(?!Create|Delete|Alter|Incremental)/,
 };

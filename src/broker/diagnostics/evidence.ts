@@ -4,6 +4,7 @@
  */
 import type { ErrorName } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { AccessDecision } from '../security/authorizer.ts';
 import type { Sender } from './libraries.ts';
 
 /** How one connection has been fetching one partition. */
@@ -227,6 +228,8 @@ export interface Failure {
   readonly topic: string | null;
   readonly groupId: string | null;
   readonly transactionalId: string | null;
+  /** The permission that no ACL grants, unless the controller decided, or a rule denies it. */
+  readonly lacks?: (AccessDecision & { readonly principal: string }) | undefined;
   readonly count: number;
   readonly sinceMs: number;
   readonly atMs: number;

@@ -4,20 +4,21 @@ import {
   type Acl,
   AclOperation,
   AclPermission,
-  aclCodeName,
   CLUSTER_NAME,
   PatternType,
   ResourceType,
   WILDCARD,
 } from '../../../protocol/acls.ts';
-import { createAcls, deleteAcls, describeAcls } from '../../admin/acls.ts';
+import { describeAcls, namedAcl } from '../../admin/acls.ts';
+import { prepareAclCreation, prepareAclDeletion } from '../../admin/changes/access.ts';
 import { aclMistake } from '../../admin/rule-mistakes.ts';
 import { UsageError } from './arguments.ts';
+import { type ChangeFlags, runChange } from './change-command.ts';
 import { byText } from './output.ts';
 import type { Session } from './session.ts';
 
 /** The command-line flags that filter ACLs. If a flag is omitted, the filter matches any value for that field. */
-export interface AclFlags {
+export interface AclFlags extends ChangeFlags {
   readonly topic?: string;
   readonly group?: string;
   readonly transactionalId?: string;
@@ -30,7 +31,6 @@ export interface AclFlags {
   /** Operation names; each entry may be a comma-separated list. */
   readonly operation?: readonly string[];
   readonly deny?: boolean;
-  readonly yes?: boolean;
 }
 
 export async function listAcls({ cluster, output }: Session, flags: AclFlags): Promise<void> {
@@ -40,15 +40,7 @@ export async function listAcls({ cluster, output }: Session, flags: AclFlags): P
 }
 
 export function printAcls(output: Session['output'], acls: readonly Acl[]): void {
-  const rows = acls.map((acl) => ({
-    principal: acl.principal,
-    permission: nameOf(AclPermission, acl.permissionType),
-    operation: nameOf(AclOperation, acl.operation),
-    resource: nameOf(ResourceType, acl.resourceType),
-    pattern: nameOf(PatternType, acl.patternType),
-    name: acl.resourceName,
-    host: acl.host,
-  }));
+  const rows = acls.map(namedAcl);
   const columns = ['principal', 'permission', 'operation', 'resource', 'pattern', 'name', 'host'];
   output.table(
     rows.sort((a, b) => byText('principal')(a, b) || byText('name')(a, b)),
@@ -56,7 +48,7 @@ export function printAcls(output: Session['output'], acls: readonly Acl[]): void
   );
 }
 
-export async function addAcls({ cluster, output }: Session, flags: AclFlags): Promise<void> {
+export async function addAcls(session: Session, flags: AclFlags): Promise<number> {
   const resource = resourceOf(flags);
   const { principal, host = WILDCARD } = flags;
   if (resource === undefined || principal === undefined || operationsOf(flags).length === 0) {
@@ -65,31 +57,37 @@ export async function addAcls({ cluster, output }: Session, flags: AclFlags): Pr
     );
   }
   const permissionType = flags.deny === true ? AclPermission.DENY : AclPermission.ALLOW;
-  const creations = operationsOf(flags).map((operation) => ({
+  const acls = operationsOf(flags).map((operation) => ({
     resourceType: resource.type,
     resourceName: resource.name,
-    resourcePatternType: flags.prefix === true ? PatternType.PREFIXED : PatternType.LITERAL,
+    patternType: flags.prefix === true ? PatternType.PREFIXED : PatternType.LITERAL,
     principal: principalOf(principal),
     host,
     operation: codeOf(AclOperation, operation, 'operation'),
     permissionType,
   }));
-  const mistake = aclMistake({ ...creations[0]!, patternType: creations[0]!.resourcePatternType });
+  const mistake = aclMistake(acls[0]!);
   if (mistake !== undefined) throw new UsageError(`no ACL was added: ${mistake}`);
 
-  await createAcls(cluster, creations);
-  output.json({ added: creations.length });
-  output.line(`${creations.length} added`);
+  return runChange(session, flags, {
+    prepare: () => prepareAclCreation(session.cluster, acls),
+    isHarmless: true,
+    report: (_, isApplied) => session.output.json({ added: isApplied ? acls.length : 0 }),
+    done: () => `${acls.length} added`,
+  });
 }
 
-export async function removeAcls({ cluster, output }: Session, flags: AclFlags): Promise<void> {
+export async function removeAcls(session: Session, flags: AclFlags): Promise<number> {
   const isOfAll = resourceOf(flags) === undefined && flags.principal === undefined;
-  if (isOfAll && flags.yes !== true) throw new UsageError('this would remove every ACL; confirm with --yes');
+  if (isOfAll && !flags.yes && !flags.dryRun) throw new UsageError('this would remove every ACL; confirm with --yes');
   const isEverything = isOfAll && operationsOf(flags).length === 0 && flags.host === undefined && flags.prefix !== true;
   const permission = isEverything ? AclPermission.ANY : AclPermission.ALLOW;
-  const { length: removed } = await deleteAcls(cluster, filters(flags, permission));
-  output.json({ removed });
-  output.line(`${removed} removed`);
+  return runChange(session, flags, {
+    prepare: () => prepareAclDeletion(session.cluster, filters(flags, permission)),
+    isHarmless: true,
+    report: (outcome) => session.output.json({ removed: 0, ...outcome }),
+    done: ({ removed }) => `${removed} removed`,
+  });
 }
 
 /**
@@ -147,8 +145,4 @@ export function codeOf(codes: Readonly<Record<string, number>>, text: string, wh
     );
   }
   return code;
-}
-
-function nameOf(codes: Readonly<Record<string, number>>, code: number): string {
-  return (aclCodeName(codes, code) ?? String(code)).toLowerCase();
 }

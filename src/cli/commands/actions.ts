@@ -31,5 +31,5 @@ export {
   useSchema,
 } from './schema.ts';
 export { withCluster } from './session.ts';
-export { alterTopics, createTopic, deleteTopics, describeTopics, listTopics } from './topic.ts';
+export { alterTopics, createTopics, deleteTopics, describeTopics, emptyTopic, listTopics } from './topic.ts';
 export { addUser, listUsers, quota, removeUser } from './user.ts';

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/consume/offset-spec.ts';
+import type { TopicSelection } from '../../client/groups/topic-selection.ts';
 import { isSetting, shownSetting } from '../../common/config/misplaced-secrets.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { decodeText } from '../../common/platform/decode-text.ts';
@@ -52,4 +53,11 @@ export function parseOffset(text: string, nowMs = Date.now()): OffsetSpec {
   const spec = parseOffsetSpec(text, nowMs);
   if (spec === undefined) throw new UsageError(`'${text}' is not a valid offset: ${OFFSET_SPECS}`);
   return spec;
+}
+
+/** Parses Kafka's `orders` or `orders:0,2`. */
+export function parseTopicSelection(text: string): TopicSelection {
+  const [, topic, list] = /^([^:]+)(?::(\d+(?:,\d+)*))?$/.exec(text) ?? [];
+  if (topic === undefined) throw new UsageError(`the topic ${text} is not of the form orders or orders:0,2`);
+  return { topic, partitions: list?.split(',').map(Number) };
 }

@@ -81,7 +81,7 @@ function addTraceCommands(program: Command, run: Run): void {
 }
 
 function addTopicCommands(program: Command, run: Run): void {
-  const topic = program.command('topic').description('list, describe, create, alter and delete topics');
+  const topic = program.command('topic').description('list, describe, create, alter, empty and delete topics');
 
   withClientOptions(topic.command('list'))
     .description('list topics with their sizes')
@@ -93,15 +93,15 @@ function addTopicCommands(program: Command, run: Run): void {
     .argument('<topic...>')
     .action(run((actions) => actions.describeTopics));
 
-  withClientOptions(topic.command('create'))
-    .description('create a topic')
-    .argument('<topic>')
+  withChangeOptions(topic.command('create'))
+    .description('create topics')
+    .argument('<topic...>')
     .option('-p, --partitions <n>', 'number of partitions (default: num.partitions on the broker)', integer)
     .option('-r, --replication-factor <n>', 'number of replicas (default: the cluster default)', integer)
     .option('-c, --config <key=value>', 'a topic config, such as retention.ms=7d', collect)
     .option('--if-not-exists', 'do not fail if the topic exists')
-    .option('--validate-only', 'only check whether the topic could be created')
-    .action(run((actions) => actions.createTopic));
+    .option('--validate-only', 'the same as --dry-run')
+    .action(run((actions) => actions.createTopics));
 
   withMoveOptions(withClientOptions(topic.command('alter')))
     .description('change the partitions, replicas and configuration of topics')
@@ -113,12 +113,19 @@ function addTopicCommands(program: Command, run: Run): void {
     .option(...FORCE)
     .action(run((actions) => actions.alterTopics));
 
-  withClientOptions(topic.command('delete'))
+  withChangeOptions(topic.command('empty'))
+    .description("delete a topic's records, and keep its configs and groups")
+    .argument('<topic>', 'a topic, or its partitions as in orders:0,2')
+    .option('--before <where>', 'keep the records from here on: an offset, -N, a date, or a relative time such as 7d')
+    .option('-y, --yes', 'do not ask for confirmation; required without a terminal')
+    .option(...FORCE)
+    .action(run((actions) => actions.emptyTopic));
+
+  withChangeOptions(topic.command('delete'))
     .description('delete topics and their records')
     .argument('<topic...>')
     .option('--if-exists', 'do not fail if a topic does not exist')
     .option('-y, --yes', 'do not ask for confirmation; required without a terminal')
-    .option('--dry-run', 'only show what would be deleted')
     .option(...FORCE)
     .action(run((actions) => actions.deleteTopics));
 }
@@ -138,7 +145,7 @@ function addGroupCommands(program: Command, run: Run): void {
     .option('-w, --watch', 'refresh every two seconds')
     .action(run((actions) => actions.describeGroups));
 
-  withClientOptions(group.command('reset'))
+  withChangeOptions(group.command('reset'))
     .description('reset the offsets of an empty group')
     .argument('<group>')
     .requiredOption(
@@ -146,15 +153,14 @@ function addGroupCommands(program: Command, run: Run): void {
       'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or a relative time such as 5m',
     )
     .option('-t, --topic <topic>', 'only this topic, or its partitions as in orders:0,2 (default: all)', collect)
-    .option('--dry-run', 'only show what would change')
     .action(run((actions) => actions.resetGroup));
 
-  withClientOptions(group.command('delete'))
+  withChangeOptions(group.command('delete'))
     .description('delete empty groups and their offsets')
     .argument('<group...>')
     .action(run((actions) => actions.deleteGroups));
 
-  withClientOptions(group.command('delete-offsets'))
+  withChangeOptions(group.command('delete-offsets'))
     .description('delete the offsets of topics that a group or queue no longer reads')
     .argument('<group>')
     .requiredOption('-t, --topic <topic>', 'a topic, or its partitions as in orders:0,2', collect)
@@ -173,7 +179,7 @@ function addQueueCommands(program: Command, run: Run): void {
     .option('--after <id>', 'list only the dead letters that come after this ID')
     .action(run((actions) => actions.showDeadLetters));
   const selecting = (name: string) =>
-    withClientOptions(queue.command(name)).argument('<queue>').argument('[id...]').option('--all', 'all dead letters');
+    withChangeOptions(queue.command(name)).argument('<queue>').argument('[id...]').option('--all', 'all dead letters');
   selecting('retry')
     .description('redeliver dead letters to this queue only')
     .action(run((actions) => actions.retryDeadLetters));
@@ -211,7 +217,7 @@ function addSchemaCommands(program: Command, run: Run): void {
     .argument('<subject>', 'SUBJECT for its latest version, SUBJECT@VERSION, or a schema ID')
     .action(run((actions) => actions.showSchema));
 
-  withFile('register')
+  withDryRun(withFile('register'))
     .description('add a version to a subject, if it is compatible')
     .option(...force)
     .action(run((actions) => actions.registerSchema));
@@ -220,14 +226,14 @@ function addSchemaCommands(program: Command, run: Run): void {
     .description('check compatibility without registering; exits with 1 if incompatible')
     .action(run((actions) => actions.checkSchema));
 
-  command('compatibility')
+  withDryRun(command('compatibility'))
     .description("show or change a subject's compatibility level")
     .argument('<subject>')
     .argument('[level]', 'backward, forward or full, each optionally with _transitive, or none')
     .option(...force)
     .action(run((actions) => actions.schemaCompatibility));
 
-  command('use')
+  withDryRun(command('use'))
     .description("show or save the schema of a topic's values that have no schema ID")
     .argument('<topic>')
     .argument('[schema]', 'a .proto file, a descriptor set, an .avsc file, SUBJECT or SUBJECT@VERSION')
@@ -238,7 +244,7 @@ function addSchemaCommands(program: Command, run: Run): void {
     .option(...force)
     .action(run((actions) => actions.useSchema));
 
-  command('delete')
+  withDryRun(command('delete'))
     .description('delete subjects or versions; their messages can still be decoded')
     .argument('<subject...>', 'SUBJECT for all its versions, or SUBJECT@VERSION')
     .option('--permanent', 'also remove the schemas, so that their messages can no longer be decoded')
@@ -262,18 +268,18 @@ function addConfigCommands(program: Command, run: Run): void {
     .option('--doc', 'include descriptions')
     .action(run((actions) => actions.getConfig));
 
-  withClientOptions(config.command('set'))
+  withChangeOptions(config.command('set'))
     .description('change configurations')
     .argument('<type>')
     .argument('<name>')
     .argument('<key=value...>')
     .option('--append', 'append the values to list-type settings instead of replacing them')
     .option('--subtract', 'remove the values from list-type settings instead of replacing them')
-    .option('--validate-only', 'only check whether the change would be accepted')
+    .option('--validate-only', 'the same as --dry-run')
     .option(...FORCE)
     .action(run((actions) => actions.setConfig));
 
-  withClientOptions(config.command('unset'))
+  withChangeOptions(config.command('unset'))
     .description('reset values to their defaults')
     .argument('<type>')
     .argument('<name>')
@@ -287,10 +293,10 @@ function addAclCommands(program: Command, run: Run): void {
   withAclOptions(withClientOptions(acl.command('list')))
     .description('list matching ACLs (default: all)')
     .action(run((actions) => actions.listAcls));
-  withAclOptions(withClientOptions(acl.command('add')))
+  withAclOptions(withChangeOptions(acl.command('add')))
     .description('allow, or deny, operations on a resource')
     .action(run((actions) => actions.addAcls));
-  withAclOptions(withClientOptions(acl.command('remove')))
+  withAclOptions(withChangeOptions(acl.command('remove')))
     .description('remove matching ALLOW rules, or DENY rules with --deny')
     .option(
       '--yes',
@@ -304,19 +310,19 @@ function addUserCommands(program: Command, run: Run): void {
   withClientOptions(user.command('list'))
     .description('list users and their mechanisms')
     .action(run((actions) => actions.listUsers));
-  withClientOptions(user.command('add'))
+  withChangeOptions(user.command('add'))
     .description('create a user, or change a password')
     .argument('<name>')
     .option('--password <text>', 'the password (default: SAMSA_PASSWORD, or a line on standard input)')
     .option('--mechanism <name>', "SCRAM-SHA-256 or SCRAM-SHA-512 (default: the latter, and the user's others)")
     .option('--iterations <n>', 'hash iterations; higher values slow down password guessing', integer, 4096)
     .action(run((actions) => actions.addUser));
-  withClientOptions(user.command('remove'))
+  withChangeOptions(user.command('remove'))
     .description('remove the credentials of a user')
     .argument('<name>')
     .option('--mechanism <name>', 'remove only the credential for SCRAM-SHA-256 or SCRAM-SHA-512')
     .action(run((actions) => actions.removeUser));
-  withClientOptions(user.command('quota'))
+  withChangeOptions(user.command('quota'))
     .description('show quotas, set them with key=value, or remove them with key=')
     .argument('[key=value...]', 'producer_byte_rate, consumer_byte_rate, request_percentage …')
     .option('-u, --user <name>', "a user, or 'default'")
@@ -385,7 +391,7 @@ function addClusterCommands(program: Command, run: Run, host: CommandHost): void
 function addMirrorCommands(program: Command, run: Run): void {
   const mirror = program.command('mirror').description('copy topics from another cluster, with the same offsets');
 
-  withDryRun(withClientOptions(mirror.command('start')))
+  withChangeOptions(mirror.command('start'))
     .description('create a mirror, or resume a stopped one')
     .argument('<name>')
     .requiredOption('--from <host:port,…>', 'the source cluster')
@@ -405,7 +411,7 @@ function addMirrorCommands(program: Command, run: Run): void {
     .argument('[name]', 'the mirror (default: all mirrors)')
     .action(run((actions) => actions.mirrorStatus));
 
-  withDryRun(withClientOptions(mirror.command('promote')))
+  withChangeOptions(mirror.command('promote'))
     .description('wait until the mirror has caught up, then make its topics writable')
     .argument('<name>')
     .option('--force', 'promote with the data copied so far; use this if the source cluster is gone')
@@ -421,7 +427,7 @@ function addMirrorCommands(program: Command, run: Run): void {
     )
     .action(run((actions) => actions.promoteMirror));
 
-  withDryRun(withClientOptions(mirror.command('stop')))
+  withChangeOptions(mirror.command('stop'))
     .description('stop copying, and leave the topics read-only')
     .argument('<name>')
     .action(run((actions) => actions.stopMirror));
@@ -436,7 +442,7 @@ function addBackupCommands(program: Command, run: Run): void {
   ] as const;
   const backup = program.command('backup').description('back up a running cluster; list, verify and prune backups');
 
-  withDryRun(withClientOptions(backup.command('create', { isDefault: true })))
+  withChangeOptions(backup.command('create', { isDefault: true }))
     .description('copy new records, and all configs, group offsets, ACLs and schemas (default)')
     .requiredOption('--to <location>', location)
     .option(...topics)
@@ -462,7 +468,7 @@ function addBackupCommands(program: Command, run: Run): void {
     .option('--keep-since <time>', 'keep what a restore to this time or later needs: a date, or 30d for 30 days ago')
     .action(run((actions) => actions.pruneBackups));
 
-  withDryRun(withClientOptions(program.command('restore')))
+  withChangeOptions(program.command('restore'))
     .description('restore topics at their original offsets, from backups or a tiered storage bucket')
     .requiredOption('--from <location>', location)
     .option('--at <time>', 'restore to this point in time: a date, or 5m for five minutes ago')
@@ -527,7 +533,7 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('--key-schema <subject>', 'encode JSON keys with a schema; takes the same values as --schema');
   withPlainSchemaOptions(produce).action(run((actions) => actions.produce));
 
-  withClientOptions(program.command('cancel'))
+  withChangeOptions(program.command('cancel'))
     .description('cancel delayed messages')
     .argument('<id...>', 'the message IDs printed by samsa produce --delay')
     .action(run((actions) => actions.cancel));
@@ -654,20 +660,20 @@ const PARTITION = ['-p, --partition <n>', 'only this partition', integer] as con
 
 function addAdminCommands(cluster: Command, run: Run): void {
   addMoveCommands(cluster, run);
-  withDryRun(withClientOptions(cluster.command('elect')))
+  withChangeOptions(cluster.command('elect'))
     .description('elect the preferred leader (the first replica) of each partition')
     .argument(...TOPICS)
     .option(...PARTITION)
     .option('--unclean', 'elect any live replica for leaderless partitions; this can lose acknowledged messages')
     .option('--yes', 'skip the confirmation prompt for an unclean election')
     .action(run((actions) => actions.elect));
-  withDryRun(withClientOptions(cluster.command('accept-loss')))
+  withChangeOptions(cluster.command('accept-loss'))
     .description('give up lost or corrupt records, so that their partitions work again')
     .argument(...TOPICS)
     .option(...PARTITION)
     .option('--yes', 'skip the confirmation prompt')
     .action(run((actions) => actions.acceptLoss));
-  withDryRun(withClientOptions(cluster.command('abort-hanging')))
+  withChangeOptions(cluster.command('abort-hanging'))
     .description('abort open transactions that their coordinator has lost')
     .argument(...TOPICS)
     .option(...PARTITION)
@@ -691,7 +697,7 @@ function addMoveCommands(cluster: Command, run: Run): void {
     )
     .option('-f, --file <path>', 'a kafka-reassign-partitions JSON file, or - for standard input')
     .action(run((actions) => actions.startMoves));
-  withDryRun(withClientOptions(moves.command('cancel')))
+  withChangeOptions(moves.command('cancel'))
     .description('cancel reassignments and restore the original replicas')
     .argument(...TOPICS)
     .option(...PARTITION)
@@ -703,12 +709,12 @@ function addControllerCommands(cluster: Command, run: Run): void {
   withClientOptions(controllers.command('list', { isDefault: true }))
     .description('show voting and non-voting controllers (default)')
     .action(run((actions) => actions.showControllers));
-  withDryRun(withClientOptions(controllers.command('add')))
+  withChangeOptions(controllers.command('add'))
     .description('make a running controller a voter')
     .argument('<id>', 'its node.id', integer)
     .argument('[host:port]', "the node's controller listener; required only if the node is not a broker")
     .action(run((actions) => actions.addVoter));
-  withDryRun(withClientOptions(controllers.command('remove')))
+  withChangeOptions(controllers.command('remove'))
     .description('remove a voter; use `samsa cluster remove` to remove the node entirely')
     .argument('<id>', 'its node.id', integer)
     .action(run((actions) => actions.removeVoter));
@@ -720,7 +726,7 @@ function addFeatureCommands(cluster: Command, run: Run): void {
     .description('show supported and current feature levels (default)')
     .action(run((actions) => actions.describeFeatures));
   const change = (direction: 'upgrade' | 'downgrade', example: string): Command =>
-    withDryRun(withClientOptions(features.command(direction)))
+    withChangeOptions(features.command(direction))
       .argument('[feature=level...]', `such as ${example}`)
       .option('--release <version>', 'use the feature levels of an Apache Kafka release, such as 4.4')
       .action(run((actions) => (session, pairs, flags) => actions.setFeatures(session, direction, pairs, flags)));
@@ -735,7 +741,7 @@ function addThrottleCommands(cluster: Command, run: Run): void {
   withClientOptions(throttle.command('show', { isDefault: true }))
     .description('show broker throttle rates and the throttled replicas (default)')
     .action(run((actions) => actions.showThrottles));
-  withDryRun(withClientOptions(throttle.command('set')))
+  withChangeOptions(throttle.command('set'))
     .description('throttle ongoing reassignments')
     .argument('<size>', 'maximum replication rate per broker in bytes per second, such as 20MB')
     .option(
@@ -744,7 +750,7 @@ function addThrottleCommands(cluster: Command, run: Run): void {
       collect,
     )
     .action(run((actions) => actions.throttle));
-  withDryRun(withClientOptions(throttle.command('remove')))
+  withChangeOptions(throttle.command('remove'))
     .description('remove the throttles of all live brokers and all topics')
     .option('-t, --topic <topic>', 'remove only the throttles of this topic (a name or a pattern)', collect)
     .action(run((actions) => actions.unthrottle));
@@ -777,6 +783,10 @@ function withClientOptions(command: Command): Command {
     .addOption(option('-X, --set <key=value>', 'one client property, such as security.protocol=SSL').argParser(collect))
     .option('-J, --json', 'print JSON')
     .showHelpAfterError('See --help for usage.');
+}
+
+function withChangeOptions(command: Command): Command {
+  return withDryRun(withClientOptions(command));
 }
 
 function withDryRun(command: Command): Command {

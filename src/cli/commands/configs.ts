@@ -2,20 +2,16 @@
 
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { configLosses } from '../../admin/plans/config-plans.ts';
+import { prepareConfigChange } from '../../admin/changes/configs.ts';
+import { readConfigViews } from '../../admin/config-views.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { MissingTopicError, requestError } from '../../client/errors.ts';
-import {
-  alterConfigs,
-  type ConfigChange,
-  type ConfigResource,
-  describeConfigs,
-} from '../../client/resources/configs.ts';
+import { MissingTopicError } from '../../client/errors.ts';
+import { type ConfigChange, type ConfigResource, describeConfigs } from '../../client/resources/configs.ts';
 import { parseConfig, UsageError } from './arguments.ts';
-import { showConsequences } from './confirm.ts';
+import { type ChangeFlags, runChange } from './change-command.ts';
 import { byText } from './output.ts';
 import type { Session } from './session.ts';
-import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
+import { type ForceFlag, protectedTopics } from './system-topics.ts';
 
 /** Resource type names on the command line: the singular forms of `kafka-configs --entity-type`. */
 const TYPES: Readonly<Record<string, number>> = {
@@ -138,10 +134,9 @@ export async function getConfig(
   }
 }
 
-export interface SetConfigFlags extends ForceFlag {
+export interface SetConfigFlags extends ChangeFlags, ForceFlag {
   readonly append?: boolean;
   readonly subtract?: boolean;
-  readonly validateOnly?: boolean;
 }
 
 export async function setConfig(
@@ -168,7 +163,7 @@ export async function unsetConfig(
   typeText: string,
   nameText: string,
   keys: readonly string[],
-  flags: ForceFlag,
+  flags: SetConfigFlags,
 ): Promise<void> {
   const configs = keys.map((name) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
   await alter(session, resource(typeText, nameText), configs, flags);
@@ -178,32 +173,23 @@ async function alter(
   session: Session,
   wanted: ConfigResource,
   changes: readonly ConfigChange[],
-  { validateOnly = false, force = false }: SetConfigFlags,
-): Promise<void> {
+  flags: SetConfigFlags,
+) {
   const { cluster, output } = session;
-  if (wanted.type === ConfigResourceType.TOPIC && !force) {
+  if (wanted.type === ConfigResourceType.TOPIC) {
     // With SUBTRACT, the argument lists the items to remove, so the resulting value is unknown.
     const results = changes.map(({ name, value, configOperation }) => ({
       name,
       value: configOperation === AlterConfigOp.SUBTRACT ? null : value,
     }));
-    (await systemTopicsOf(cluster)).rejectConfigChanges(wanted.name, results);
+    (await protectedTopics(cluster, flags))?.rejectConfigChanges(wanted.name, results);
   }
-  const losses =
-    validateOnly && wanted.type === ConfigResourceType.TOPIC ? await lossesBy(cluster, wanted, changes) : [];
-  await alterConfigs(cluster, wanted, changes, { validateOnly }).catch(rethrowFor(wanted));
-  showConsequences(session, { warnings: [], losses });
-  const names = changes.map(({ name }) => name);
-  output.json({ changed: validateOnly ? [] : names });
-  output.line(validateOnly ? 'the change would be accepted' : `changed: ${names.join(', ')}`);
-}
 
-async function lossesBy(cluster: Cluster, topic: ConfigResource, changes: readonly ConfigChange[]): Promise<string[]> {
-  const added = changes.filter(({ configOperation }) => configOperation !== AlterConfigOp.SUBTRACT);
-  // The change itself reports a missing topic or permission.
-  const described = await describeConfigs(cluster, topic).catch((failure: unknown) => void requestError(failure));
-  return configLosses(
-    described ?? [],
-    added.map(({ name, value }) => ({ name, to: value })),
-  );
+  const names = changes.map(({ name }) => name);
+  const current = await readConfigViews(cluster, wanted).catch(rethrowFor(wanted));
+  await runChange(session, flags, {
+    prepare: () => prepareConfigChange(cluster, wanted, changes, current),
+    report: (_, isApplied) => output.json({ changed: isApplied ? names : [] }),
+    done: () => `changed: ${names.join(', ')}`,
+  });
 }

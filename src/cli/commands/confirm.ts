@@ -1,12 +1,6 @@
 import { createInterface } from 'node:readline';
-import type { Plan } from '../../admin/plans/plan.ts';
 import { UsageError } from './arguments.ts';
 import type { Session } from './session.ts';
-
-/** Prints a plan's warnings and losses to standard error, so that they are seen with `--json` too. */
-export function showConsequences({ stderr }: Pick<Session, 'stderr'>, plan: Pick<Plan, 'warnings' | 'losses'>): void {
-  for (const sentence of [...plan.warnings, ...plan.losses]) stderr.write(`samsa: warning: ${sentence}\n`);
-}
 
 /**
  * Asks the user to confirm a destructive action. Throws a `UsageError` if standard input is not a terminal, because the
@@ -27,28 +21,4 @@ export async function isConfirmed(
   }
   stderr.write('samsa: nothing was changed\n');
   return false;
-}
-
-/**
- * Shows a plan and asks for confirmation. Asks again, with the new plan, if it has changed while the
- * prompt was open.
- */
-export async function isPlanConfirmed(
-  session: Session,
-  action: string,
-  planner: () => Promise<Plan>,
-): Promise<boolean> {
-  if (session.stdin.isTTY !== true) return isConfirmed(session, action);
-
-  let plan = await planner();
-  for (;;) {
-    for (const step of plan.steps) session.stderr.write(`${step}\n`);
-    showConsequences(session, plan);
-    if (!(await isConfirmed(session, action))) return false;
-
-    const confirmedId = plan.id;
-    plan = await planner();
-    if (plan.id === confirmedId) return true;
-    session.stderr.write('samsa: the plan has changed in the meantime, so nothing was applied\n');
-  }
 }

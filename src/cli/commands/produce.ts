@@ -17,6 +17,7 @@ import { type NumberedLines, needleOf, TOO_LONG } from '../../services/records/f
 import { toMessage } from '../../services/records/messages/messages.ts';
 import { ExitCode } from '../exit-code.ts';
 import { parseAssignment, UsageError } from './arguments.ts';
+import { type ChangeFlags, showDryRun } from './change-command.ts';
 import { type ClientFlags, clientProperties } from './client-properties.ts';
 import { explain, isAbort } from './explain.ts';
 import { ImportProgress } from './import-progress.ts';
@@ -287,7 +288,10 @@ function partitionerOf({ env, output }: Session, flags: ProduceFlags): Partition
 }
 
 /** `samsa cancel`: cancels delayed messages by ID. */
-export async function cancel({ cluster, output }: Session, ids: readonly string[]): Promise<void> {
+export async function cancel(session: Session, ids: readonly string[], flags: ChangeFlags): Promise<void> {
+  const { cluster, output } = session;
+  if (flags.dryRun) return showDryRun(session, [`Cancel those that are still delayed: ${ids.join(', ')}`]);
+
   const producer = new Producer(cluster);
   for (const id of ids) {
     const cancelled = await cancelScheduled(cluster, id, (topic, messages) => producer.send(topic, messages)).catch(

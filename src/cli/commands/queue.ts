@@ -1,14 +1,16 @@
 /** `samsa queue`: lists queues, and lists, retries and discards their dead letters. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { prepareDeadLetters } from '../../admin/changes/groups.ts';
 import { listGroupsForDisplay } from '../../client/groups/groups.ts';
 import { headersByKey } from '../../client/messages.ts';
-import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../../client/share/dead-letters.ts';
+import { type DeadLetterOptions, listDeadLetters } from '../../client/share/dead-letters.ts';
 import { countAllJobs, topicsOfQueue } from '../../client/share/job-counts.ts';
 import { declaredQueues } from '../../client/share/queue-settings.ts';
 import { abridged, count } from '../../common/text/wording.ts';
 import { fromBytes } from '../../services/records/json/json-values.ts';
 import { ExitCode } from '../exit-code.ts';
 import { UsageError } from './arguments.ts';
+import { type ChangeFlags, runChange } from './change-command.ts';
 import { byText } from './output.ts';
 import { reportingWaits, type Session } from './session.ts';
 
@@ -82,12 +84,18 @@ export const retryDeadLetters = resolving('retry', 'retried');
 export const discardDeadLetters = resolving('discard', 'discarded');
 
 function resolving(action: 'retry' | 'discard', done: string) {
-  return async (session: Session, queue: string, ids: readonly string[], { all = false }): Promise<void> => {
-    const { cluster, output, stderr } = reportingWaits(session);
+  return async (quiet: Session, queue: string, ids: readonly string[], flags: ChangeFlags & { all?: boolean }) => {
+    const session = reportingWaits(quiet);
+    const { all = false } = flags;
     if (all === ids.length > 0) throw new UsageError('specify either dead letter IDs or --all');
-    const resolved = await resolveDeadLetters(cluster, queue, action, all ? 'all' : ids);
-    if (resolved.warning !== undefined) stderr.write(`samsa: warning: ${resolved.warning}\n`);
-    output.line(`${count(resolved.count, 'dead letter')} ${done}`);
-    output.json({ queue, ...resolved });
+    return runChange(session, flags, {
+      prepare: (pins) => prepareDeadLetters(session.cluster, queue, { action, selection: all ? 'all' : ids }, pins),
+      isHarmless: action === 'retry',
+      report(outcome) {
+        if ('warning' in outcome) session.stderr.write(`samsa: warning: ${outcome.warning}\n`);
+        session.output.json({ queue, ...outcome });
+      },
+      done: (resolved) => `${count(resolved.count, 'dead letter')} ${done}`,
+    });
   };
 }

@@ -15,6 +15,7 @@ import type { SchemaVersion } from '../../services/schema-registry/store/records
 import type { RegistryState } from '../../services/schema-registry/store/state.ts';
 import { ExitCode } from '../exit-code.ts';
 import { readTextArgument, UsageError } from './arguments.ts';
+import { type ChangeFlags, showDryRun } from './change-command.ts';
 import { isConfirmed } from './confirm.ts';
 import { choiceOf, type PlainSchemaFlags, plainChoiceOf, Schemas, TASK_OPTIONS } from './schemas.ts';
 import type { Session } from './session.ts';
@@ -22,7 +23,7 @@ import { brokerSetting, type ForceFlag, schemasTopicOf } from './system-topics.t
 
 const TYPES_BY_EXTENSION: Readonly<Record<string, string>> = { '.avsc': 'AVRO', '.proto': 'PROTOBUF' };
 
-interface RegistryFlags {
+interface RegistryFlags extends ChangeFlags {
   readonly schemasTopic?: string;
 }
 
@@ -78,10 +79,17 @@ export async function registerSchema(
   const { registry, state } = await open(session, flags);
   const request = await requestOf(session, state, subject, file, flags);
   const known = await registry.registered(state, request);
-  const explain = async (cause: unknown): Promise<never> => {
-    if (!(cause instanceof RegistryError && cause.code === 'INCOMPATIBLE_SCHEMA')) throw cause;
+  const requireCompatible = async (): Promise<void> => {
     const reasons = reasonsOf(await registry.check(await registry.store.read(cluster), request));
+    if (reasons.length === 0) return;
     throw new Error(`the schema is not compatible with ${subject}. ${reasons.join('. ')}. ${adviceFor(subject)}`);
+  };
+  if (flags.dryRun && known === undefined) await requireCompatible();
+  if (flags.dryRun) return showDryRun(session, known === undefined ? [`Add a version to ${subject}`] : []);
+
+  const explain = async (cause: unknown): Promise<never> => {
+    if (cause instanceof RegistryError && cause.code === 'INCOMPATIBLE_SCHEMA') await requireCompatible();
+    throw cause;
   };
   const { version, id } = known ?? (await registry.register(cluster, request).catch(explain));
   output.json({ subject, version, id, created: known === undefined });
@@ -127,7 +135,10 @@ export async function schemaCompatibility(
   const subject = withoutAlias(state, name);
   if (level !== undefined) {
     if (flags.force !== true) await requireOwnRegistry(session);
-    await registry.store.change(cluster, (now) => updateConfig(now, subject, { compatibility: level.toUpperCase() }));
+    const update = (now: RegistryState) => updateConfig(now, subject, { compatibility: level.toUpperCase() });
+    // Deciding on the records validates the level, and writes nothing.
+    if (flags.dryRun && update(state)) return showDryRun(session, [`Set ${subject} to ${level.toUpperCase()}`]);
+    await registry.store.change(cluster, update);
   }
   const compatibility = String(configIn(await registry.store.read(cluster), subject).compatibilityLevel);
   output.json({ subject, compatibility });
@@ -157,11 +168,13 @@ export async function useSchema(session: Session, topic: string, name: string | 
   };
 
   let saved = savedChoice(state, topic, part) ?? null;
+  if (none && flags.dryRun) return showDryRun(session, saved ? [`Remove the ${part} schema of ${topic}`] : []);
   if (none && saved !== null) saved = await save(null);
   if (name !== undefined) {
     const choice = await plainChoiceOf(name, protoMessage, protoPath);
     // Do not save a schema for a misspelled topic.
     await cluster.topic(topic);
+    if (flags.dryRun) return showDryRun(session, [`Use ${name} for the ${part}s of ${topic}`]);
     saved = await save('files' in choice ? choice : { ...choice, subject: choice.subject ?? name });
   }
 
@@ -176,10 +189,9 @@ export async function useSchema(session: Session, topic: string, name: string | 
 
 interface DeleteFlags extends RegistryFlags, ForceFlag {
   readonly permanent?: boolean;
-  readonly yes?: boolean;
 }
 
-export async function deleteSchemas(session: Session, names: readonly string[], flags: DeleteFlags): Promise<number> {
+export async function deleteSchemas(session: Session, names: readonly string[], flags: DeleteFlags) {
   const { cluster, output } = session;
   const { permanent = false } = flags;
   if (flags.force !== true) await requireOwnRegistry(session);
@@ -191,6 +203,9 @@ export async function deleteSchemas(session: Session, names: readonly string[], 
     versionOf(state, subject, version ?? LATEST, permanent);
     return { subject, version };
   });
+  const losses = permanent ? ['Messages with these schemas can no longer be decoded.'] : [];
+  if (flags.dryRun) return showDryRun(session, [`Delete ${names.join(', ')}`], losses);
+
   const action = `the permanent deletion of ${names.join(', ')}, whose messages can then no longer be decoded`;
   if (permanent && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
 

@@ -13,6 +13,11 @@ export async function systemTopicsOf(cluster: Cluster): Promise<SystemTopics> {
   return new SystemTopics(await schemasTopicOf(cluster), 'If you are sure, add --force');
 }
 
+/** The topics that a change must not damage, or undefined with `--force`. */
+export async function protectedTopics(cluster: Cluster, { force }: ForceFlag): Promise<SystemTopics | undefined> {
+  return force === true ? undefined : systemTopicsOf(cluster);
+}
+
 export async function schemasTopicOf(cluster: Cluster): Promise<string> {
   return (await brokerSetting(cluster, 'schema.registry.topic')) ?? SCHEMAS_TOPIC;
 }

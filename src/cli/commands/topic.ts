@@ -1,48 +1,39 @@
-/** `samsa topic`: lists, describes, creates, alters and deletes topics. */
+/** `samsa topic`: lists, describes, creates, alters, empties and deletes topics. */
 import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
-import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
-import { DELETE_TOPICS } from '../../../protocol/schema/20-delete-topics.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
-import { planOfTopicChanges } from '../../admin/plans/cluster-plans.ts';
-import { planTopicDeletions } from '../../admin/plans/topic-plans.ts';
-import { type TopicTiers, topicTiers } from '../../admin/tiers.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import {
-  changeTopics,
-  planTopicChanges,
-  refuseSystemTopicChanges,
-  type TopicChange,
-} from '../../admin/topic-changes.ts';
+  deleteTopicsAtOnce,
+  prepareRecordDeletion,
+  prepareTopicCreation,
+  prepareTopicDeletion,
+} from '../../admin/changes/topics.ts';
+import { mayHaveDeleted, type RecordDeletion } from '../../admin/partitions.ts';
+import { type TopicTiers, topicTiers } from '../../admin/tiers.ts';
+import { prepareTopicChanges } from '../../admin/topic-changes.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
-import { hasUnknownOutcome } from '../../client/connection/unknown-outcome.ts';
 import { listOffsets } from '../../client/consume/offsets.ts';
-import { throwIfFailed, throwIfTopicFailed, topicErrorOf } from '../../client/errors.ts';
-import { withRetriesDeleted } from '../../client/groups/groups.ts';
+import { MissingTopicError, throwIfTopicFailed } from '../../client/errors.ts';
 import { leadersBytes, sumOf } from '../../client/resources/log-dirs.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import { roughly } from '../../common/config/units.ts';
 import { count } from '../../common/text/wording.ts';
-import { ExitCode } from '../exit-code.ts';
-import { parseConfig, UsageError } from './arguments.ts';
-import { type MoveFlags, rateOf, runInterruptible, showEvent } from './cluster/balance.ts';
-import { showTransfers } from './cluster/reassignments.ts';
+import { parseConfig, parseOffset, parseTopicSelection, UsageError } from './arguments.ts';
+import { type ChangeFlags, runChange } from './change-command.ts';
+import { type MoveFlags, rateOf } from './cluster/balance.ts';
 import { configEntries } from './configs.ts';
-import { isPlanConfirmed, showConsequences } from './confirm.ts';
-import { byText, type Output } from './output.ts';
+import { type Outcome, prepareEach, throwFailures } from './each-name.ts';
+import { byText, type Output, type Row } from './output.ts';
 import type { Session } from './session.ts';
-import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
+import { type ForceFlag, protectedTopics, systemTopicsOf } from './system-topics.ts';
 
-/** The last DeleteTopics version that identifies topics only by name. */
-const DELETE_TOPICS_VERSION = 5;
 /** If a broker does not respond within this time, `topic list` omits the sizes. */
 const SIZES_TIMEOUT_MS = 10_000;
 
-export interface CreateTopicFlags {
+export interface CreateTopicFlags extends ChangeFlags {
   readonly partitions?: number;
   readonly replicationFactor?: number;
   readonly config?: readonly string[];
   readonly ifNotExists?: boolean;
-  readonly validateOnly?: boolean;
 }
 
 export interface AlterTopicFlags
@@ -142,33 +133,25 @@ function describe(
   };
 }
 
-export async function createTopic({ cluster, output }: Session, name: string, flags: CreateTopicFlags): Promise<void> {
-  const { partitions = -1, replicationFactor = -1, validateOnly = false } = flags;
-  const configs = (flags.config ?? []).map(parseConfig).map(([key, value]) => ({ name: key, value }));
-  const topic = { name, numPartitions: partitions, replicationFactor, configs };
-  const body = { timeoutMs: cluster.config.requestTimeoutMs, validateOnly, topics: [topic] };
-  const response = await cluster.retrying(async () => {
-    const { topics } = await (await cluster.any()).send(CREATE_TOPICS, body);
-    const [created] = topics;
-    if (created?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && flags.ifNotExists === true) return null;
-    throwIfFailed(created!, `topic ${name}`);
-    return created!;
+export function createTopics(session: Session, names: readonly string[], flags: CreateTopicFlags): Promise<number> {
+  const { cluster, output } = session;
+  const { partitions: numPartitions = -1, replicationFactor = -1 } = flags;
+  const configs = Object.fromEntries((flags.config ?? []).map(parseConfig));
+  const prepare = (name: string) => prepareTopicCreation(cluster, { name, numPartitions, replicationFactor, configs });
+  return runChange(session, flags, {
+    prepare: () => prepareEach(names, prepare, flags.ifNotExists ? 'TOPIC_ALREADY_EXISTS' : undefined),
+    isHarmless: true,
+    done: null,
+    report({ outcomes }, isApplied) {
+      const rows = outcomes.map(({ name: topic, value, error }) => {
+        if (value === undefined && error === null) output.line(`${topic} already exists`);
+        if (value !== undefined && isApplied) output.line(`${topic} created: ${value.size}`);
+        return { topic, created: isApplied && value !== undefined, ...value?.counts, error: error?.error };
+      });
+      if (names.length > 1 || rows[0]!.error === undefined) output.json(names.length > 1 ? rows : rows[0]);
+      throwFailures(outcomes);
+    },
   });
-  output.json(
-    response === null ? { topic: name, created: false } : { topic: name, created: !validateOnly, ...sizes(response) },
-  );
-  if (response === null) output.line(`${name} already exists`);
-  else output.line(`${name} ${validateOnly ? 'can be created' : 'created'}: ${countText(sizes(response))}`);
-}
-
-function sizes({ numPartitions, replicationFactor }: { numPartitions: number; replicationFactor: number }) {
-  return { partitions: numPartitions, replicationFactor };
-}
-
-function countText({ partitions, replicationFactor }: ReturnType<typeof sizes>): string {
-  // Brokers older than 2.4 do not return the partition count.
-  if (partitions < 0) return "with the cluster's default number of partitions";
-  return `${count(partitions, 'partition')}, replication factor ${replicationFactor}`;
 }
 
 export async function alterTopics(
@@ -176,80 +159,77 @@ export async function alterTopics(
   topics: readonly string[],
   flags: AlterTopicFlags,
 ): Promise<number> {
-  const { cluster, output } = session;
-  const { partitions, replicationFactor, config = [], unset = [], dryRun = false } = flags;
+  const { cluster } = session;
+  const { partitions, replicationFactor, config = [], unset = [] } = flags;
   if (partitions === undefined && replicationFactor === undefined && config.length + unset.length === 0) {
     throw new UsageError('nothing to change: specify --partitions, --replication-factor, --config or --unset');
   }
   if (replicationFactor === 0) throw new UsageError('--replication-factor must be at least 1');
-  const bytesPerSecond = rateOf(flags);
   const configs = Object.fromEntries([...unset.map((key) => [key, null]), ...config.map(parseConfig)]);
-  const request = { topics, partitions, replicationFactor, configs };
-  const plan = await planTopicChanges(cluster, request);
-  if (flags.force !== true) refuseSystemTopicChanges(plan, await systemTopicsOf(cluster));
-  for (const change of plan.topics) output.line(`${change.topic}: ${changeText(change)}`);
-  if (dryRun) showTransfers(session, plan.moves);
-  if (dryRun) showConsequences(session, planOfTopicChanges(plan));
-  return runInterruptible(session, async (signal) => {
-    if (!dryRun) await changeTopics(cluster, request, plan, { bytesPerSecond, signal, onEvent: showEvent(session) });
-    output.json({ topics: plan.topics, moves: plan.moves, changed: !dryRun });
-    output.line(dryRun ? 'nothing was changed (--dry-run)' : 'done');
+  const request = { topics, partitions, replicationFactor, configs, bytesPerSecond: rateOf(flags) };
+  return runChange(session, flags, {
+    prepare: async () => prepareTopicChanges(cluster, request, await protectedTopics(cluster, flags)),
+    isLong: true,
   });
-}
-
-function changeText({ partitions, replicationFactor, configs }: TopicChange): string {
-  const changes = [
-    ...(partitions === null ? [] : [{ name: 'partitions', ...partitions }]),
-    ...(replicationFactor === null ? [] : [{ name: 'replicas', ...replicationFactor }]),
-    ...configs,
-  ];
-  const texts = changes.map(({ name, from, to }) => `${name} ${from ?? 'default'} → ${to ?? 'default'}`);
-  return texts.join(', ') || 'no change';
 }
 
 export async function deleteTopics(
   session: Session,
   names: readonly string[],
-  flags: ForceFlag & { ifExists?: boolean; yes?: boolean; dryRun?: boolean },
+  flags: ChangeFlags & ForceFlag & { ifExists?: boolean },
 ): Promise<number> {
   const { cluster, output } = session;
-  const { dryRun = false } = flags;
-  if (flags.force !== true) {
-    const systemTopics = await systemTopicsOf(cluster);
-    for (const name of names) systemTopics.refuse(name, 'deleting it');
-  }
+  const systemTopics = await protectedTopics(cluster, flags);
+  for (const name of names) systemTopics?.refuse(name, 'deleting it');
 
-  const action = `the deletion of ${names.join(', ')}`;
-  const planner = () => planTopicDeletions(cluster, names);
-  if (dryRun) showConsequences(session, await planner());
-  else if (flags.yes !== true && !(await isPlanConfirmed(session, action, planner))) return ExitCode.FAILED;
-
-  const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs, isForced: flags.force === true };
-  const deletion = async () =>
-    (await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION })).responses;
-  const responses = dryRun ? (await cluster.metadata(names)).topics : await withRetriesDeleted(cluster, deletion);
-  const outcomes = responses.map((response) => {
-    const isMissing = response.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    const error = isMissing && flags.ifExists === true ? null : topicErrorOf(response);
-    return { topic: response.name ?? '', isMissing, deleted: !dryRun && response.errorCode === ErrorCode.NONE, error };
+  return runChange(session, flags, {
+    prepare: () => ({
+      preview: prepareEach(names, (name) => prepareTopicDeletion(cluster, name)).preview,
+      apply: async () => ({ outcomes: await deleteTopicsAtOnce(cluster, names, flags.force) }),
+    }),
+    confirms: `the deletion of ${names.join(', ')}`,
+    done: null,
+    report({ outcomes }, isApplied) {
+      const isExcused = ({ error }: Outcome) => error instanceof MissingTopicError && flags.ifExists === true;
+      const rows = outcomes.map((each) => ({
+        topic: each.name,
+        deleted: isApplied && each.error === null,
+        error: isExcused(each) ? null : (each.error?.error ?? null),
+      }));
+      output.json(rows);
+      for (const { topic, deleted } of rows) if (deleted) output.line(`${topic} deleted`);
+      for (const { name } of outcomes.filter(isExcused)) output.line(`${name} does not exist`);
+      throwFailures(outcomes.filter((each) => !isExcused(each)));
+    },
   });
+}
 
-  output.json(outcomes.map(({ topic, deleted, error }) => ({ topic, deleted, error: error?.error ?? null })));
-  for (const { topic, isMissing, error } of outcomes) {
-    if (error === null) {
-      output.line(`${topic} ${isMissing ? 'does not exist' : dryRun ? 'would be deleted' : 'deleted'}`);
-    }
-  }
+export async function emptyTopic(
+  session: Session,
+  text: string,
+  flags: ChangeFlags & ForceFlag & { before?: string },
+): Promise<number> {
+  const { cluster, output } = session;
+  const before = flags.before === undefined ? undefined : parseOffset(flags.before);
+  const request = { ...parseTopicSelection(text), before };
+  (await protectedTopics(cluster, flags))?.refuse(request.topic, 'deleting its records');
 
-  const failed = outcomes.filter(({ error }) => error !== null);
-  if (failed.length === 1 && failed[0]!.isMissing) throw failed[0]!.error;
-  if (failed.length > 0) {
-    const sentences = failed.map(
-      ({ topic, error }) => `${topic}${hasUnknownOutcome(error) ? '' : ' was not deleted'}: ${error!.message}`,
-    );
-    throw new KafkaError(failed[0]!.error!.error, sentences.join('; '));
-  }
-  return ExitCode.OK;
+  return runChange(session, flags, {
+    prepare: (pins) => prepareRecordDeletion(cluster, request, pins),
+    confirms: `the deletion of messages from ${text}`,
+    done: null,
+    report({ partitions }) {
+      output.table(partitions.map(deletionRow), ['topic', 'partition', 'outcome', 'start']);
+      for (const each of partitions) if ('failure' in each) throw each.failure;
+    },
+  });
+}
+
+function deletionRow(result: TopicPartition & ({ before: number } | RecordDeletion)): Row {
+  const { topic, partition } = result;
+  if ('before' in result) return { topic, partition, outcome: 'planned', start: result.before };
+  if ('earliest' in result) return { topic, partition, outcome: 'deleted', start: result.earliest };
+  return { topic, partition, outcome: mayHaveDeleted(result.failure) ? 'unknown' : 'rejected', start: null };
 }
 
 function isUnderReplicated({ replicaNodes, isrNodes }: TopicMetadata['partitions'][number]): boolean {

@@ -1,16 +1,17 @@
 /** `samsa user`: manages SCRAM users and quotas. */
 import { type ScramMechanism, scramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
+import { preparePassword, prepareQuotas, prepareUserDeletion } from '../../admin/changes/access.ts';
 import { describeQuotas, type Quota, type QuotaOwner } from '../../admin/quotas.ts';
-import { alterMeantQuotas, checkUserName } from '../../admin/rule-mistakes.ts';
-import { describeUsers, removePassword, setPassword } from '../../admin/users.ts';
+import { describeUsers } from '../../admin/users.ts';
 import { InputDecoder } from '../../common/platform/decode-text.ts';
 import { parseConfig, UsageError } from './arguments.ts';
+import { type ChangeFlags, runChange } from './change-command.ts';
 import { byText } from './output.ts';
 import type { Session } from './session.ts';
 
 const DEFAULT_MECHANISM = 'SCRAM-SHA-512';
 
-export interface AddUserFlags {
+export interface AddUserFlags extends ChangeFlags {
   readonly password?: string;
   readonly mechanism?: string;
   readonly iterations: number;
@@ -24,31 +25,32 @@ export async function listUsers({ cluster, output }: Session): Promise<void> {
   output.table(rows, ['user', 'mechanism', 'iterations']);
 }
 
-export async function addUser(session: Session, name: string, flags: AddUserFlags): Promise<void> {
+export async function addUser(session: Session, name: string, flags: AddUserFlags): Promise<number> {
   const { output, env } = session;
   const chosen = mechanismOf(flags.mechanism ?? DEFAULT_MECHANISM);
-  const password = flags.password ?? env.SAMSA_PASSWORD ?? (await firstLine(session));
-  if (password === '') {
+  const password = flags.password ?? env.SAMSA_PASSWORD ?? (flags.dryRun ? '' : await firstLine(session));
+  if (password === '' && !flags.dryRun) {
     throw new UsageError('the password is empty: set it with --password, SAMSA_PASSWORD or a line on stdin');
   }
   const { minIterations } = chosen;
   if (!(flags.iterations >= minIterations)) throw new UsageError(`--iterations must be at least ${minIterations}`);
-  await checkUserName(session.cluster, name);
 
   // Unless a mechanism was specified, also update the user's existing credentials. Otherwise, the old password would
   // remain valid for the other SCRAM mechanism.
-  const existing = flags.mechanism === undefined ? await mechanismsOfUser(session, name) : [];
-  const mechanisms = new Set([...existing, chosen]);
-  for (const mechanism of mechanisms) await setPassword(session.cluster, name, password, mechanism, flags.iterations);
-  const names = [...mechanisms].map((each) => each.name);
-  output.json({ user: name, mechanism: names.join(',') });
-  output.line(`${name} can now authenticate with ${names.join(' or ')}`);
+  const mechanisms = (existing: ScramMechanism[]) => [...new Set([...(flags.mechanism ? [] : existing), chosen])];
+  const change = await preparePassword(session.cluster, name, { password, mechanisms, iterations: flags.iterations });
+  const names = change.mechanisms.map((each) => each.name);
+  return runChange(session, flags, {
+    prepare: () => change,
+    report: () => output.json({ user: name, mechanism: names.join(',') }),
+    done: () => `${name} can now authenticate with ${names.join(' or ')}`,
+  });
 }
 
-export async function removeUser(session: Session, name: string, flags: { mechanism?: string }): Promise<void> {
-  const existing = flags.mechanism === undefined ? await mechanismsOfUser(session, name) : [];
-  const mechanisms = existing.length > 0 ? existing : [mechanismOf(flags.mechanism ?? DEFAULT_MECHANISM)];
-  const names = mechanisms.map((each) => each.name);
+export async function removeUser(session: Session, name: string, flags: ChangeFlags & { mechanism?: string }) {
+  const only = flags.mechanism === undefined ? undefined : mechanismOf(flags.mechanism);
+  const change = await prepareUserDeletion(session.cluster, name, only);
+  const names = change.mechanisms.map((each) => each.name);
   const { sasl } = session.cluster.config;
   const isOwn = sasl !== undefined && 'username' in sasl && sasl.username === name;
   if (isOwn && names.some((each) => each === sasl.mechanism)) {
@@ -57,14 +59,11 @@ export async function removeUser(session: Session, name: string, flags: { mechan
     );
   }
 
-  for (const mechanism of mechanisms) await removePassword(session.cluster, name, mechanism);
-  session.output.json({ user: name, mechanism: names.join(','), removed: true });
-  session.output.line(`${name} can no longer authenticate with ${names.join(' or ')}`);
-}
-
-async function mechanismsOfUser({ cluster }: Session, name: string): Promise<ScramMechanism[]> {
-  const user = (await describeUsers(cluster)).find((each) => each.name === name);
-  return scramMechanisms.filter((each) => user?.credentials.some(({ mechanism }) => mechanism === each.name));
+  return runChange(session, flags, {
+    prepare: () => change,
+    report: (_, removed) => session.output.json({ user: name, mechanism: names.join(','), removed }),
+    done: () => `${name} can no longer authenticate with ${names.join(' or ')}`,
+  });
 }
 
 function mechanismOf(text: string): ScramMechanism {
@@ -85,7 +84,7 @@ async function firstLine({ stdin }: Session): Promise<string> {
   return text + decoder.text(Buffer.alloc(0), true);
 }
 
-export interface QuotaFlags {
+export interface QuotaFlags extends ChangeFlags {
   readonly user?: string;
   readonly clientId?: string;
   readonly ip?: string;
@@ -95,11 +94,8 @@ export interface QuotaFlags {
  * Shows or changes quotas. A `key=value` argument sets a quota and `key=` removes it. Without arguments, all quotas are
  * shown.
  */
-export async function quota(
-  { cluster, output }: Session,
-  changes: readonly string[],
-  flags: QuotaFlags,
-): Promise<void> {
+export async function quota(session: Session, changes: readonly string[], flags: QuotaFlags): Promise<void> {
+  const { cluster, output } = session;
   const { user, clientId, ip } = flags;
   const stored = (name: string | undefined) => (name === 'default' || name === '<default>' ? null : name);
   let owner: QuotaOwner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
@@ -115,7 +111,9 @@ export async function quota(
       }
       return [key, text === '' ? null : Number(text)] as const;
     });
-    owner = await alterMeantQuotas(cluster, owner, values);
+    const change = await prepareQuotas(cluster, owner, values);
+    await runChange(session, flags, { prepare: () => change, isHarmless: true, report() {}, done: null });
+    owner = change.owner;
   }
   printQuotas(output, await describeQuotas(cluster, owner));
 }

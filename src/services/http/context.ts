@@ -60,6 +60,8 @@ export interface HttpContext {
   newMemoryOf(request: FastifyRequest): MessageMemory;
   /** Serves requests with an `Idempotency-Key`. Not available on controller-only nodes. */
   readonly idempotency: Idempotency;
+  /** The responses to the latest confirmations of plans, by a hash of the user and the request. */
+  readonly confirmations: Map<string, Promise<unknown>>;
   /** Runs long-running operations, such as partition balancing, on this broker. */
   readonly operations: OperationRunner;
   /**

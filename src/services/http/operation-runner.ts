@@ -5,7 +5,7 @@
 import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
-import type { RunEvent, RunOptions } from '../../admin/balance.ts';
+import type { Change, RunEvent } from '../../admin/changes/change.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -16,8 +16,7 @@ import type { operation } from './open-api/operations.ts';
 import { problemOf } from './problem.ts';
 import { interruptionFinding, storeUnfinished, unfinishedIn } from './unfinished-operation.ts';
 
-export type Operation = FromSchema<typeof operation>;
-export type Work = (cluster: Cluster, options: Omit<RunOptions, 'bytesPerSecond'>) => Promise<unknown>;
+type Operation = FromSchema<typeof operation>;
 
 /** The subset of `HttpContext` that the runner needs. */
 interface Context {
@@ -64,17 +63,20 @@ export class OperationRunner {
     if (this.last?.state === 'interrupted') await storeUnfinished(cluster, this.#nodeId, null);
   }
 
+  requireIdle(): void {
+    if (this.#running === undefined) return;
+    const advice = "Wait for it, or click Stop under Cluster → Operations in this broker's console";
+    throw new KafkaError('REASSIGNMENT_IN_PROGRESS', `another operation is running: ${this.#last?.title}. ${advice}`);
+  }
+
   /**
-   * Runs `work` as the request's user until it completes, `stop` is called, the server stops, or the login becomes
+   * Applies the change as the request's user until it completes, `stop` is called, the server stops, or the login becomes
    * invalid. Throws REASSIGNMENT_IN_PROGRESS if another operation is running.
    */
-  start(context: Context, request: FastifyRequest, title: string, work: Work): Operation {
+  start(context: Context, request: FastifyRequest, title: string, change: Change<unknown, unknown>): Operation {
     const { clock, logger, stopping } = context;
     stopping.throwIfAborted();
-    if (this.#running !== undefined) {
-      const message = `another operation is running: ${this.#last?.title}. Wait for it, or stop it with DELETE /cluster/operation`;
-      throw new KafkaError('REASSIGNMENT_IN_PROGRESS', message);
-    }
+    this.requireIdle();
 
     const unfinished = { title, startedMs: clock.now(), request: repeatable(request) };
     this.#last = { ...unfinished, ...NO_PROGRESS, state: 'running', error: null, request: null };
@@ -108,7 +110,7 @@ export class OperationRunner {
 
         await store(unfinished);
         try {
-          await work(cluster, { signal: stop.signal, onEvent: (event) => this.#note(event) });
+          await change.apply(cluster, { signal: stop.signal, onEvent: (event) => this.#note(event) });
         } catch (failure) {
           if (!stopping.aborted) await store(null);
           throw failure;

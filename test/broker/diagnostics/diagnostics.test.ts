@@ -720,3 +720,14 @@ test('a client that gives every record the offset delta 0 is advised to send one
   expect(await findingsFor(client)).toMatchObject([{ advice: expect.stringContaining('one record per batch') }]);
   expect(await send(1)).toBe('NONE');
 });
+
+test('the finding for a denied request has the command that allows it', async () => {
+  const { client, admin, clock } = await start({
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:admin',
+  });
+  await produce(client, 'orders', 'tea');
+  await clock.advance(1000);
+  const command = 'samsa acl add --principal User:ANONYMOUS --operation write --topic orders';
+  expect((await admin.request(DESCRIBE_FINDINGS, 0, {})).findings).toMatchObject([{ commands: [{ command }] }]);
+});

@@ -66,7 +66,7 @@ test('topic alter changes either all of the topics that match a pattern or none 
   await fails('topic alter orders typo* -p 4', 1, 'no topic matches typo*');
   const change = 'topic alter orders* -p 4 -r 3 -c retention.ms=5000';
   const { stdout } = await samsa(`${change} --dry-run`);
-  expect(stdout).toContain('orders: partitions 2 → 4, replicas 1 → 3, retention.ms default → 5000\n');
+  expect(stdout).toContain('orders: partitions 2 → 4\norders: replicas 1 → 3\norders: retention.ms default → 5 s');
   expect(await topic('orders')).toMatchObject({ partitions: [{}, {}] });
   expect((await topic('orders')).configs).toEqual({});
 
@@ -77,7 +77,7 @@ test('topic alter changes either all of the topics that match a pattern or none 
   expect((await topic('orders')).configs).toEqual(configs);
   expect((await samsa('config get topic orders min.insync.replicas')).stdout).toContain('min.insync.replicas=2');
   await becomes('other', { partitions: [{ replicas: expect.stringMatching(/^\d$/) }] });
-  expect((await samsa(change)).stdout).toBe('orders: no change\norders.eu: no change\ndone\n');
+  expect((await samsa(change)).stdout).toBe('nothing to change\ndone\n');
 
   await json('topic alter orders -r 2 --unset retention.ms');
   await becomes('orders', { partitions: Array(4).fill({ replicas: expect.stringMatching(/^\d,\d$/) }) });
@@ -118,7 +118,7 @@ test('reassignments can be given as arguments or in a file, and elect restores t
   expect(await json('cluster elect my-* --dry-run')).toEqual({ partitions, changed: false });
   expect(await json('cluster elect my-orders -p 0')).toEqual({ partitions, changed: true });
   await becomes('my-orders', { partitions: [{ leader: 3 }] });
-  await until(async () => expect((await samsa('cluster elect my-*')).stdout).toBe('no partition needs an election\n'));
+  await until(async () => expect((await samsa('cluster elect my-*')).stdout).toBe('nothing to change\ndone\n'));
 });
 
 test(
@@ -169,7 +169,11 @@ test('an unclean election requires confirmation', long, async () => {
   await becomes('thin', { partitions: [{ isr: '4' }] });
   await cluster.stop(4);
   await cluster.start(5);
-  await until(async () => expect((await samsa('cluster elect --unclean --dry-run')).stdout).toMatch(/thin-0 +- +5/));
+  await until(async () =>
+    expect((await samsa('cluster elect --unclean --dry-run')).stdout).toContain(
+      'Broker 5 becomes the leader of thin-0',
+    ),
+  );
   const typed = (response: string) => ({ stdin: Object.assign(Readable.from([response]), { isTTY: true }) });
   await fails('cluster elect --unclean', 2, 'add --yes');
   await fails('cluster elect --unclean', 1, 'nothing was changed', typed('y\n'));
@@ -186,7 +190,7 @@ test('features, voters and throttles can be changed, and a dry run changes nothi
   await fails('cluster features upgrade kraft=1', 1, 'supported features: eligible');
   await fails('cluster features upgrade --release 9.9', 1, 'Unknown release 9.9');
   await until(async () =>
-    expect((await samsa('cluster features downgrade streams.version=0 --dry-run')).stdout).toContain('from 1 to 0'),
+    expect((await samsa('cluster features downgrade streams.version=0 --dry-run')).stdout).toContain('version: 1 → 0'),
   );
   await fails('cluster features upgrade group.version=0 --dry-run', 1, 'request a downgrade');
   expect(await levelOf('streams.version')).toBe(1);
@@ -201,7 +205,7 @@ test('features, voters and throttles can be changed, and a dry run changes nothi
   await fails('cluster controllers add 9', 1, 'is not fetching');
   expect(await json('cluster controllers remove 3 --dry-run')).toMatchObject({ to: [1, 2], changed: false });
   await votes([true, true, true]);
-  expect((await samsa('cluster controllers remove 3')).stdout).toContain('a quorum of two');
+  expect((await samsa('cluster controllers remove 3')).stderr).toContain('A quorum of two');
   await votes([true, true, false]);
   const added = await cluster.waitFor(() => json('cluster controllers add 3'), POLL_TIMEOUT_MS);
   expect(added).toEqual({ node: 3, from: [1, 2], to: [1, 2, 3], changed: true });

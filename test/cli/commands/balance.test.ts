@@ -52,7 +52,7 @@ test('cluster balance prints its plan and distributes replicas and leaders evenl
   expect(await samsa('cluster balance --throttle fast')).toMatchObject({ code: 2 });
   const { stdout } = await samsa('cluster balance --dry-run --sample 10ms');
   expect(stdout).toMatch(/^orders-\d +1,2 +\d,\d +\d+ +uneven replicas$/m);
-  expect(stdout).toMatch(/^ +4 +- +up +0 → 4 +0 → 2 +0 → \d+$/m);
+  expect(stdout).toMatch(/^Broker 4: 0 → 4 replicas, 0 → 2 leaders, 0 \w+ → [\d.]+ \w+$/m);
   expect((await partitions()).map(({ replicaNodes }) => replicaNodes.join())).toEqual(indexes.map(() => '1,2'));
 
   expect(await samsa('cluster balance --sample 0')).toMatchObject({
@@ -117,7 +117,7 @@ test('cluster remove moves all replicas off a broker, can be resumed, and refuse
     stderr: expect.stringContaining('replicas of wide'),
   });
   await samsa('topic delete wide --yes');
-  expect((await samsa('cluster remove 4 --dry-run')).stdout).toContain('8 moves');
+  expect((await samsa('cluster remove 4 --dry-run')).stdout).toContain('8 reassignments');
   expect(await holders()).toContain(4);
 
   expect((await samsa('cluster remove 4 --no-wait')).stdout).toContain('can be shut down');
@@ -153,7 +153,7 @@ test('cluster remove removes a voter from the quorum under load and waits for th
     expect(response).toMatchObject({ errorCode: 0 });
   });
   await until(async () =>
-    expect((await samsa('cluster remove 3 --dry-run')).stdout).toContain('would leave the quorum'),
+    expect((await samsa('cluster remove 3 --dry-run')).stdout).toContain('node 3 leaves the quorum'),
   );
   let stopped: Promise<void> | undefined;
   const onOutput = (text: string): void => {

@@ -41,7 +41,9 @@ describe('samsa topic', () => {
       stderr: 'samsa: add --yes to confirm the deletion of a\n',
     });
     expect((await cli(port, ['topic', 'delete', 'a'], typing('no\n'))).code).toBe(1);
-    expect((await cli(port, ['topic', 'delete', 'a', '--dry-run'])).stdout).toBe('a would be deleted\n');
+    expect((await cli(port, ['topic', 'delete', 'a', '--dry-run'])).stdout).toBe(
+      'Delete a, with 1 partition\nnothing was changed (--dry-run)\n',
+    );
     expect((await cli(port, ['topic', 'delete', 'a'], typing('yes\n'))).stdout).toBe('a deleted\n');
   });
 
@@ -269,7 +271,7 @@ describe('samsa group', () => {
     });
     let refused: ReturnType<typeof cli> | undefined;
     await member;
-    expect((await refused!).stderr).toMatch(/^samsa: NON_EMPTY_GROUP: group g has members/);
+    expect((await refused!).stderr).toMatch(/^samsa: NON_EMPTY_GROUP: group g has members/m);
   });
 });
 

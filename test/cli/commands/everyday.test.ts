@@ -86,7 +86,7 @@ test('group reset moves only the partitions after the colon', async () => {
   await samsa('topic create t -p 3');
   for (const partition of [0, 1, 2]) await samsa(`produce t -p ${partition}`, 'a\nb\n');
   await samsa('group reset g --topic t --to 0');
-  expect((await samsa('group reset g --topic t:1 --to 2')).stderr).toBe('');
+  expect(await samsa('group reset g --topic t:1 --to 2')).toMatchObject({ code: 0 });
   expect((await json('group describe g'))[0].offsets).toMatchObject([{ offset: 0 }, { offset: 2 }, { offset: 0 }]);
   expect(await json('group reset g -t t:2,0 -t t:2 --to 1')).toMatchObject([{ partition: 0 }, { partition: 2 }]);
   expect((await samsa('group reset g --topic t:1,3 --to 0')).stderr).toContain('t has no partition 3');
@@ -131,4 +131,62 @@ test('every command reports a missing topic in the same way', async () => {
     expect.soft(result.code, line).toBe(1);
     expect.soft(result.stderr.split(/^/m).at(-1), line).toBe(stderr);
   }
+});
+
+test('topic empty deletes all records, or those before an offset or a time, once it is confirmed', async () => {
+  const { samsa, json } = await start();
+  const lines = [5, 4, 3, 1, 0].map((hours) =>
+    JSON.stringify({ value: `${hours}`, timestamp: Date.now() - hours * 3_600_000 }),
+  );
+  await samsa('produce t --json', lines.join('\n'));
+  const values = async () => (await samsa('consume t -e')).stdout.replaceAll('\n', '');
+
+  expect(await samsa('topic empty t')).toMatchObject({ code: 2, stderr: expect.stringContaining('add --yes') });
+  expect((await samsa('topic empty t --before 9 -y')).stderr).toContain('t-0 ends at offset 5, before 9');
+  expect((await samsa('topic empty _schemas -y')).stderr).toContain('--force');
+  expect(await values()).toBe('54310');
+
+  expect(await json('topic empty t:0 --before 1 -y')).toEqual([
+    { topic: 't', partition: 0, outcome: 'deleted', start: 1 },
+  ]);
+  expect((await samsa('topic empty t --before 2h -y')).stderr).toContain('(2 offsets) cannot be restored');
+  expect(await values()).toBe('10');
+  await samsa('topic empty t -y');
+  expect(await values()).toBe('');
+});
+
+test('one name that fails does not stop the others', async () => {
+  const { samsa, json } = await start();
+  await samsa('topic create b');
+  const created = await samsa('topic create a b c! d --json');
+  expect(created).toMatchObject({ code: 1, stderr: expect.stringMatching(/'b' already exists.*c!/) });
+  expect(JSON.parse(created.stdout)).toMatchObject([
+    { topic: 'a', created: true, partitions: 1 },
+    { topic: 'b', created: false, error: 'TOPIC_ALREADY_EXISTS' },
+    { topic: 'c!', created: false, error: 'INVALID_TOPIC_EXCEPTION' },
+    { topic: 'd', created: true },
+  ]);
+  expect(await json('topic create a --if-not-exists')).toEqual({ topic: 'a', created: false });
+  expect(await samsa('topic delete a none d -y')).toMatchObject({ code: 1, stdout: 'a deleted\nd deleted\n' });
+});
+
+test('the dry runs of schema commands change nothing, and refuse what the commands would', async () => {
+  const { samsa, json } = await start();
+  await samsa('topic create orders');
+  await samsa('schema register orders-value - -t avro', JSON.stringify(order()));
+  const state = async () => [await json('schema list'), await json('schema use orders')];
+  const before = await state();
+
+  const optional = JSON.stringify(order({ name: 'note', type: 'string', default: '' }));
+  for (const line of [
+    'register orders-value -',
+    'compatibility orders-value full',
+    'use orders orders-value',
+    'delete orders-value --permanent',
+  ]) {
+    expect(await samsa(`schema ${line} --dry-run`, optional), line).toMatchObject({ code: 0 });
+  }
+  expect((await samsa('schema register orders-value - --dry-run', '"int"')).code).toBe(1);
+  expect((await samsa('schema compatibility orders-value sideways --dry-run')).code).toBe(1);
+  expect(await state()).toEqual(before);
 });

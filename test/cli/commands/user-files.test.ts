@@ -50,7 +50,7 @@ describe.each(SAVED_AS)('in %s with CRLF', (_, save) => {
     await samsa('schema register s - --type json', save('{"enum": ["café"]}\r\n'));
     expect(JSON.parse((await samsa('schema show s')).stdout)).toEqual({ enum: ['café'] });
     const plan = file('plan.json', save('{"version": 1, "partitions": []}\r\n'));
-    expect((await samsa(['cluster', 'moves', 'start', '--file', plan])).stdout).toBe('nothing to move\n');
+    expect((await samsa(['cluster', 'moves', 'start', '--file', plan])).stdout).toBe('nothing to change\ndone\n');
   });
 
   test("librdkafka's client properties are understood", async () => {

@@ -55,6 +55,7 @@ test('a plan to empty a topic keeps later messages, and does not apply to a re-c
   const { call, produce, send } = await started();
   const empty = (extra: Record<string, string | boolean>) => send('DELETE', '/topics/t/messages', undefined, extra);
   const { plan } = (await empty({ preview: true })).body;
+  const { plan: unconfirmed } = (await empty({ preview: true })).body;
   await produce('c');
   expect((await empty({ plan: plan.id })).body).toEqual({
     partitions: [{ partition: 0, outcome: 'deleted', earliest: 2 }],
@@ -62,7 +63,9 @@ test('a plan to empty a topic keeps later messages, and does not apply to a re-c
 
   await call('DELETE', '/topics/t');
   for (const value of 'xyz') await produce(value);
-  expect((await empty({ plan: plan.id })).status).toBe(412);
+  expect((await empty({ plan: unconfirmed.id })).status).toBe(412);
+  expect((await empty({ plan: plan.id })).status).toBe(200);
+  expect((await call('GET', '/topics/t')).body.partitions).toMatchObject([{ earliest: 0, latest: 3 }]);
 });
 
 test('a busy topic with too many partitions to pin can be emptied, and the plan says that later messages go too', async () => {
@@ -104,6 +107,43 @@ test.each([
   const { call } = await startHttp();
   const { body } = await call('PATCH', '/quotas', { ...owner, values: { producer_byte_rate: 1024 }, preview: true });
   expect(body.plan.steps).toEqual([`For ${meant}: producer_byte_rate no limit → 1 KB`]);
+});
+
+test.each([0, -5])('the plan of a quota of %i is refused, as the quota would be', async (rate) => {
+  const { call } = await startHttp();
+  const quota = { user: 'ann', values: { producer_byte_rate: rate } };
+  const applied = await call('PATCH', '/quotas', quota);
+  expect(applied.status).toBe(400);
+  expect((await call('PATCH', '/quotas', { ...quota, preview: true })).body).toEqual(applied.body);
+});
+
+test('the plan of a new user names the quotas that the name already has', async () => {
+  const { call } = await startHttp();
+  await call('PATCH', '/quotas', { user: 'ann', values: { producer_byte_rate: 1024 } });
+  const { plan } = (await call('PUT', '/users/ann', { password: 'secret', preview: true })).body;
+  expect(plan.warnings).toEqual(['The name ann already has 1 quota, which will apply to this user.']);
+});
+
+test('a change that is previewed again is applied again, and so is a confirmation with another body', async () => {
+  const { call, send } = await started();
+  const body = { configs: { 'retention.ms': '1 day' } };
+  for (let round = 0; round < 2; round++) {
+    const { plan } = (await send('PATCH', '/topics/t/configs', body, { preview: true })).body;
+    await send('PATCH', '/topics/t/configs', body, { plan: plan.id });
+    expect((await call('GET', '/topics/t')).body.configs).toEqual({ 'retention.ms': '86400000' });
+
+    const removal = { configs: { 'retention.ms': null } };
+    expect((await send('PATCH', '/topics/t/configs', removal, { plan: plan.id })).status).toBe(412);
+    await call('PATCH', '/topics/t/configs', removal);
+  }
+});
+
+test('beforeTime keeps the messages from that time on', async () => {
+  const { call } = await startHttp();
+  const records = [3, 1].map((hours) => ({ value: 'a', timestamp: Date.now() - hours * 3_600_000 }));
+  await call('POST', '/produce', { topic: 't', records });
+  expect((await call('DELETE', '/topics/t/messages?beforeTime=soon')).status).toBe(400);
+  expect((await call('DELETE', '/topics/t/messages?beforeTime=2h')).body.partitions).toMatchObject([{ earliest: 1 }]);
 });
 
 test('the CLI shows the same losses, and asks again if the plan changes while its prompt is open', async () => {

@@ -4,11 +4,13 @@
  */
 
 import { expect, test } from 'vitest';
-import { balanceCluster, type RunEvent } from '../../../src/admin/balance.ts';
+import { balanceCluster } from '../../../src/admin/balance.ts';
+import type { RunEvent } from '../../../src/admin/changes/change.ts';
+import { prepareCancellation } from '../../../src/admin/manual-reassignments.ts';
 import { removeNode } from '../../../src/admin/nodes/removal.ts';
 import { planReplacement, replaceNode } from '../../../src/admin/nodes/replacement.ts';
-import { cancelAllReassignments } from '../../../src/admin/reassignments.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { applied } from '../../support/changes.ts';
 import { reassign } from '../../support/reassign.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import {
@@ -176,11 +178,12 @@ test('a reassignment is not cancelled if the partition depends on the newly adde
   await world.finish(reassign(world.client, ORDERS, [{ partitionIndex: 0, replicas: [1, 4, 5] }]));
   await world.until('broker 4 is in sync', () => world.partitions[0]!.isr.includes(4), TIMEOUT_MS);
   await world.stop(3);
-  expect(await world.finish(cancelAllReassignments(world.client))).toEqual({ cancelled: 0, spared: 1 });
+  const cancel = () => world.finish(applied(world.client, prepareCancellation(world.client, { topics: [] })));
+  expect(await cancel()).toMatchObject({ moves: [], spared: [{}] });
   world.start(world.machine(3));
   await world.until('broker 3 is in sync', () => world.partitions[0]!.isr.includes(3), TIMEOUT_MS);
   await world.run(INTERVAL_MS);
-  expect(await world.finish(cancelAllReassignments(world.client))).toEqual({ cancelled: 1, spared: 0 });
+  expect(await cancel()).toMatchObject({ moves: [{}], spared: [] });
 });
 
 test('a voter that lost its disk rejoins the quorum and gets its replicas back', long, async () => {

@@ -1,10 +1,11 @@
 /** Tests changes to topics, features and nodes under failures. */
+
 import { expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import type { RunEvent } from '../../../src/admin/balance.ts';
-import { changeFeatures } from '../../../src/admin/nodes/features.ts';
-import { planNodeRemoval, removeNode } from '../../../src/admin/nodes/removal.ts';
+import { NO_PINS, type RunEvent } from '../../../src/admin/changes/change.ts';
+import { prepareFeatureChange } from '../../../src/admin/nodes/features.ts';
+import { prepareNodeRemoval, removeNode } from '../../../src/admin/nodes/removal.ts';
 import { planReplacement, replaceNode } from '../../../src/admin/nodes/replacement.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
 import { executeReassignments } from '../../../src/admin/reassignments.ts';
@@ -12,6 +13,7 @@ import { alterReassignments } from '../../../src/admin/replicas.ts';
 import { changeTopics, planTopicChanges } from '../../../src/admin/topic-changes.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import * as api from '../../support/apis.ts';
+import { applied } from '../../support/changes.ts';
 import { GrowingCluster, INTERVAL_MS, loginOf, ORDERS, SECURED, threeNodes } from './growing-cluster.ts';
 
 const long = { tags: 'long' };
@@ -84,13 +86,15 @@ test(
     const voters = '1@node1:9093,2@node2:9093,3@node3:9093';
     const settings = { ...OFF, 'controller.quorum.bootstrap.servers': '', 'controller.quorum.voters': voters };
     const world = await threeNodes(1, 1, settings);
-    const wish = { direction: 'upgrade', levels: new Map([['kraft.version', 1]]), dryRun: false } as const;
+    const wish = { direction: 'upgrade', levels: new Map([['kraft.version', 1]]) } as const;
     const { controllerId } = world.image!;
     await world.stop(controllerId);
-    await expect(world.finish(changeFeatures(world.client, wish))).rejects.toThrow('All voters must be running');
+    await expect(world.finish(applied(world.client, prepareFeatureChange(world.client, wish)))).rejects.toThrow(
+      'All voters must be running',
+    );
     world.start(world.machine(controllerId));
-    const changes = await world.finish(changeFeatures(world.client, wish));
-    expect(changes).toEqual([{ feature: 'kraft.version', from: 0, to: 1 }]);
+    const changes = await world.finish(applied(world.client, prepareFeatureChange(world.client, wish)));
+    expect(changes.features).toEqual([{ feature: 'kraft.version', from: 0, to: 1 }]);
   },
 );
 
@@ -127,7 +131,9 @@ test('a node is not removed while it hosts a topic that the user cannot describe
   await world.run(INTERVAL_MS);
   await move(null);
   expect(await world.finish(removing)).toMatchObject({ error: 'TOPIC_AUTHORIZATION_FAILED' });
-  await expect(world.finish(planNodeRemoval(world.client, 4))).rejects.toThrow('topic secret on broker 4');
+  await expect(
+    world.finish(prepareNodeRemoval(world.client, 4, { bytesPerSecond: 1, wait: true }, NO_PINS)),
+  ).rejects.toThrow('topic secret on broker 4');
 });
 
 test('a replaced controller-only node becomes a voter again', long, async () => {

@@ -1,17 +1,20 @@
 /** Tests what a killed reassignment command leaves behind: health reports it, and a rerun removes it. */
+
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { balanceCluster, type RunEvent, type RunOptions } from '../../../src/admin/balance.ts';
+import { balanceCluster, type RunOptions } from '../../../src/admin/balance.ts';
+import type { RunEvent } from '../../../src/admin/changes/change.ts';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
-import { cancelManualReassignments, runManualReassignments } from '../../../src/admin/manual-reassignments.ts';
+import { prepareCancellation, runManualReassignments } from '../../../src/admin/manual-reassignments.ts';
 import { replaceNode } from '../../../src/admin/nodes/replacement.ts';
-import { listThrottles, removeThrottles, setThrottle } from '../../../src/admin/replication-throttles.ts';
+import { listThrottles, prepareThrottle, prepareThrottleRemoval } from '../../../src/admin/replication-throttles.ts';
 import { changeTopics, planTopicChanges } from '../../../src/admin/topic-changes.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
 import * as configs from '../../../src/client/resources/configs.ts';
 import * as api from '../../support/apis.ts';
+import { applied } from '../../support/changes.ts';
 import { LOG_DIR } from '../broker-cluster.ts';
 import { damageFile } from '../storage/damage.ts';
 import { type GrowingCluster, INTERVAL_MS, threeNodes } from './growing-cluster.ts';
@@ -160,12 +163,12 @@ test('other commands keep the throttle of a running replacement, which removes i
   const world = await withTopic([1, 2, 3]);
   await world.stop(3);
   await fill(world, 30);
-  await world.finish(setThrottle(world.client, { bytesPerSecond: 10, topics: [TOPIC.name], dryRun: false }));
+  await world.finish(applied(world.client, prepareThrottle(world.client, 10, [TOPIC.name])));
   world.start(world.machine(3));
   await world.serves(3);
 
   // The operator's throttle has kept broker 3 behind so far. Now the command's takes over.
-  await world.finish(removeThrottles(world.client, { topics: [TOPIC.name], dryRun: false }));
+  await world.finish(applied(world.client, prepareThrottleRemoval(world.client, [TOPIC.name])));
   const stopping = new AbortController();
   const options = { ...OPTIONS, bytesPerSecond: 10, signal: stopping.signal };
   const replacing = replaceNode(world.newClient(), 3, options).catch((failure: unknown) => failure);
@@ -174,9 +177,9 @@ test('other commands keep the throttle of a running replacement, which removes i
   expect(throttles.topics).toEqual([{ topic: TOPIC.name, leader: '0:1,0:2', follower: '0:3' }]);
   expect(throttles.brokers).toHaveLength(3);
 
-  const balance: Command = (client, options) => balanceCluster(client, { ...options, sampleMs: 0 });
+  const balance: Command = async (client, options) => void (await balanceCluster(client, { ...options, sampleMs: 0 }));
   const cancel: Command = async (client) => {
-    await cancelManualReassignments(client, { topics: [] }, false);
+    await applied(client, prepareCancellation(client, { topics: [] }));
   };
   for (const command of [alter(3), balance, cancel]) {
     await run(world, command);
@@ -202,7 +205,7 @@ test('other commands keep the throttle of a running replacement, which removes i
 
 test('a command with nothing to move keeps a deliberate throttle', async () => {
   const world = await withTopic([1, 2, 3]);
-  await world.finish(setThrottle(world.client, { bytesPerSecond: 10, topics: [TOPIC.name], dryRun: false }));
+  await world.finish(applied(world.client, prepareThrottle(world.client, 10, [TOPIC.name])));
   await world.run(INTERVAL_MS);
   const deliberate = await world.finish(listThrottles(world.client));
   expect(deliberate.brokers).toHaveLength(3);
@@ -210,7 +213,7 @@ test('a command with nothing to move keeps a deliberate throttle', async () => {
   const move: Command = (client, options) =>
     runManualReassignments(client, [{ topic: TOPIC.name, partition: 0, replicas: [1, 2, 3] }], options);
   const cancel: Command = async (client) => {
-    await cancelManualReassignments(client, { topics: [TOPIC.name] }, false);
+    await applied(client, prepareCancellation(client, { topics: [TOPIC.name] }));
   };
   for (const command of [alter(3), move, cancel]) {
     await run(world, command);
@@ -225,7 +228,7 @@ test('health blames a corrupt leader epoch for a stalled follower, and not the t
   await damageFile(machine.disk, `${LOG_DIR}/events-0/${'0'.repeat(20)}.log`, 'flip the first leader epoch in');
   world.start(machine);
   await world.serves(2);
-  await world.finish(setThrottle(world.client, { bytesPerSecond: 1e6, topics: [TOPIC.name], dryRun: false }));
+  await world.finish(applied(world.client, prepareThrottle(world.client, 1e6, [TOPIC.name])));
   const topics = [{ name: TOPIC.name, partitions: [{ partitionIndex: 0, replicas: [2, 3] }] }];
   await world.finish(world.client.any().then((link) => link.send(api.alterPartitionReassignments, { topics })));
   await world.run(10_000);
@@ -238,7 +241,7 @@ test('health blames a corrupt leader epoch for a stalled follower, and not the t
 test('health names a throttle only while it applies to a lagging replica', async () => {
   const world = await withTopic([1, 2, 3]);
   const throttles = async () => (await warnings(world)).filter(({ text }) => text.includes('throttle'));
-  await world.finish(setThrottle(world.client, { bytesPerSecond: 10, topics: [TOPIC.name], dryRun: false }));
+  await world.finish(applied(world.client, prepareThrottle(world.client, 10, [TOPIC.name])));
   await world.run(INTERVAL_MS);
   expect(await warnings(world)).toEqual([]);
 

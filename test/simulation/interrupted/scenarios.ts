@@ -236,9 +236,9 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<Stage>>> = {
     await world.finish(site.jobs.add('a'));
     await world.work(site, () => 3_600_000);
 
-    // The command has no --dry-run. The list of topics shows the retry topic.
+    // The list of topics shows the retry topic, which the plan of a deleted queue does not.
     return at(world, site, async (terminal, dryRun) => {
-      if (!dryRun) return samsa.deleteGroups(terminal, ['jobs']);
+      if (!dryRun) return samsa.deleteGroups(terminal, ['jobs'], {});
       for (const { name } of (await terminal.cluster.metadata(null)).topics) terminal.output.line(`${name}`);
     });
   },

@@ -1,4 +1,6 @@
+import { aclCodeName, ResourceType } from '../../../../protocol/acls.ts';
 import { JOIN_GROUP } from '../../../../protocol/schema/11-join-group.ts';
+import { principalName } from '../../../common/security/principal.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ObservedRequest } from '../../dispatch/observation.ts';
 import { isRoutineError, isTransient } from '../error-codes.ts';
@@ -29,7 +31,8 @@ export class FailureCollector {
       // These are reported as record-rejected, with the size of the batch.
       if (REJECTIONS.has(error)) continue;
       const reason = (hasMessage ? message : null) ?? this.#reasonFor(observed, error);
-      this.add({ client, api, error, message: reason, topic, groupId, transactionalId, atMs });
+      const lacks = missingPermission(observed, error, topic);
+      this.add({ client, api, error, message: reason, topic, groupId, transactionalId, lacks, atMs });
     }
   }
 
@@ -49,7 +52,7 @@ export class FailureCollector {
     return `The other members do not support its assignor, ${names.join(' or ')}`;
   }
 
-  add({ client, api, error, atMs, ...texts }: Omit<Failure, 'count' | 'sinceMs'>): void {
+  add({ client, api, error, lacks, atMs, ...texts }: Omit<Failure, 'count' | 'sinceMs'>): void {
     // Samsa's commands and queue workers explain their errors themselves.
     if (client.family === 'samsa' || isRoutineError({ api, error })) return;
 
@@ -66,6 +69,7 @@ export class FailureCollector {
       error,
       message: cut(texts.message),
       ...about,
+      lacks,
       count: isRepeat ? earlier.count + 1 : 1,
       sinceMs: isRepeat ? earlier.sinceMs : atMs,
       atMs,
@@ -79,4 +83,13 @@ export class FailureCollector {
   reset(): void {
     this.#latest.clear();
   }
+}
+
+function missingPermission({ context }: ObservedRequest, error: string, topic: string | null): Failure['lacks'] {
+  const denial = context.decisions?.findLast(({ isAllowed, resourceType, name }) => {
+    const isOfError = error === `${aclCodeName(ResourceType, resourceType)}_AUTHORIZATION_FAILED`;
+    return !isAllowed && isOfError && (resourceType !== ResourceType.TOPIC || name === (topic ?? name));
+  });
+  if (denial === undefined || typeof denial.by === 'object' || shortened(denial.name) !== denial.name) return undefined;
+  return { ...denial, principal: principalName(context.principal) };
 }

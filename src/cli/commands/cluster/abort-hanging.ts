@@ -19,7 +19,7 @@ const NOTHING_CHECKED =
 export async function abortHanging(
   session: Session,
   topics: readonly string[],
-  { partition, dryRun = false, yes = false }: ChoiceFlags & { readonly yes?: boolean },
+  { partition, dryRun = false, yes = false }: ChoiceFlags,
 ): Promise<number> {
   const { cluster, output, stderr } = session;
   const matched = await matchPartitions(cluster, { topics, partition });
@@ -46,8 +46,8 @@ export async function abortHanging(
   if (!output.isJson && rows.length > 0) output.table(rows, ['partition', 'offset', 'producer', 'epoch']);
 
   const what = count(hanging.length, 'hanging transaction');
+  if (hanging.length > 0) stderr.write(WARNING);
   if (hanging.length > 0 && !dryRun) {
-    stderr.write(WARNING);
     if (!yes && !(await isConfirmed(session, `aborting ${what}`))) return ExitCode.FAILED;
     for (const each of hanging) await abortHangingTransaction(cluster, each);
   }

@@ -17,7 +17,7 @@ const WARNING =
 export async function acceptLoss(
   session: Session,
   topics: readonly string[],
-  { partition, dryRun = false, yes = false }: ChoiceFlags & { readonly yes?: boolean },
+  { partition, dryRun = false, yes = false }: ChoiceFlags,
 ): Promise<number> {
   const { cluster, output, stderr } = session;
   const chosen = new Set((await matchPartitions(cluster, { topics, partition })).map(partitionName));
@@ -35,8 +35,8 @@ export async function acceptLoss(
   if (!output.isJson && rows.length > 0) output.table(rows, ['broker', 'partition', 'effect']);
 
   const what = count(losses.length, 'loss', 'losses');
+  if (losses.length > 0) stderr.write(WARNING);
   if (losses.length > 0 && !dryRun) {
-    stderr.write(WARNING);
     if (!yes && !(await isConfirmed(session, what))) return ExitCode.FAILED;
     for (const loss of losses) {
       const response = await (await cluster.broker(loss.broker)).send(ACCEPT_LOSS, loss);

@@ -1,21 +1,13 @@
 /** Implements `samsa cluster controllers` and `samsa cluster features`. */
-import {
-  addController,
-  listControllers,
-  removeController,
-  type VoterChange,
-} from '../../../admin/nodes/controllers.ts';
-import { changeFeatures } from '../../../admin/nodes/features.ts';
+import { listControllers, prepareVoterAddition, prepareVoterRemoval } from '../../../admin/nodes/controllers.ts';
+import { prepareFeatureChange } from '../../../admin/nodes/features.ts';
 import { METADATA_VERSION } from '../../../broker/metadata/features.ts';
-import { levelsOfRelease, metadataVersionLevel, metadataVersionName } from '../../../broker/metadata/releases.ts';
+import { levelsOfRelease, metadataVersionLevel } from '../../../broker/metadata/releases.ts';
 import { parseAddress } from '../../../client/connection/client-config.ts';
 import { listFeatures } from '../../../client/resources/features.ts';
 import { parseAssignment, UsageError } from '../arguments.ts';
+import { type ChangeFlags, runChange } from '../change-command.ts';
 import type { Session } from '../session.ts';
-
-interface DryRunFlags {
-  readonly dryRun?: boolean;
-}
 
 export async function showControllers({ cluster, output }: Session): Promise<void> {
   const controllers = await listControllers(cluster);
@@ -25,29 +17,19 @@ export async function showControllers({ cluster, output }: Session): Promise<voi
   output.table(rows, ['node', 'vote', 'state', 'directory']);
 }
 
-export async function addVoter(session: Session, id: number, text: string | undefined, flags: DryRunFlags) {
-  const { dryRun = false } = flags;
+export async function addVoter(session: Session, node: number, text: string | undefined, flags: ChangeFlags) {
   if (text !== undefined && !/:\d+$/.test(text)) throw new UsageError(`'${text}' has no port: expected host:port`);
   const address = text === undefined ? undefined : parseAddress(text);
-  const change = await addController(session.cluster, id, { address, dryRun });
-  showVoters(session, change, dryRun, change.isNeeded ? 'a voter' : 'already a voter');
+  return runChange(session, flags, {
+    prepare: () => prepareVoterAddition(session.cluster, node, { address }),
+    report: (outcome) => session.output.json({ node, ...outcome }),
+  });
 }
 
-export async function removeVoter(session: Session, id: number, { dryRun = false }: DryRunFlags): Promise<void> {
-  const change = await removeController(session.cluster, id, dryRun);
-  showVoters(session, change, dryRun, 'a non-voter');
-}
-
-function showVoters({ output }: Session, change: VoterChange, dryRun: boolean, outcome: string): void {
-  const { node, from, to, isNeeded } = change;
-  output.json({ node, from, to, changed: isNeeded && !dryRun });
-  const voters = isNeeded ? `${from.join()} → ${to.join()}` : to.join();
-  output.line(`node ${node} ${isNeeded && dryRun ? 'would be' : 'is'} ${outcome}; voters: ${voters}`);
-  if (to.length !== 2) return;
-  output.finding({
-    status: 'warning',
-    text: 'a quorum of two voters cannot tolerate a failure',
-    advice: 'Use either one voter or three.',
+export function removeVoter(session: Session, node: number, flags: ChangeFlags): Promise<number> {
+  return runChange(session, flags, {
+    prepare: () => prepareVoterRemoval(session.cluster, node),
+    report: (outcome) => session.output.json({ node, ...outcome }),
   });
 }
 
@@ -58,27 +40,20 @@ export async function describeFeatures({ cluster, output }: Session): Promise<vo
 }
 
 export async function setFeatures(
-  { cluster, output }: Session,
+  session: Session,
   way: 'upgrade' | 'downgrade',
   pairs: readonly string[],
-  flags: DryRunFlags & { readonly release?: string; readonly unsafe?: boolean },
-): Promise<void> {
-  const { dryRun = false } = flags;
+  flags: ChangeFlags & { readonly release?: string; readonly unsafe?: boolean },
+): Promise<number> {
   if (pairs.length === 0 && flags.release === undefined) {
     throw new UsageError('nothing to change: specify feature=level or --release');
   }
-  const features = await changeFeatures(cluster, {
+  const request = {
     direction: flags.unsafe === true ? 'unsafe-downgrade' : way,
     release: flags.release === undefined ? undefined : levelsOfRelease(flags.release),
     levels: new Map(pairs.map(parseLevel)),
-    dryRun,
-  });
-  output.json({ features, changed: !dryRun && features.length > 0 });
-  if (features.length === 0) output.line('the cluster is already at these feature levels');
-  for (const { feature, from, to } of features) {
-    const name = (level: number) => (feature === METADATA_VERSION ? `${level} (${metadataVersionName(level)})` : level);
-    output.line(`${feature} ${dryRun ? 'would change' : 'changed'} from ${name(from)} to ${name(to)}`);
-  }
+  } as const;
+  return runChange(session, flags, { prepare: () => prepareFeatureChange(session.cluster, request) });
 }
 
 function parseLevel(text: string): [feature: string, level: number] {

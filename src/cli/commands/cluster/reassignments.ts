@@ -2,28 +2,22 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import {
   type Assignment,
-  cancelManualReassignments,
   describeReassignments,
-  planManualReassignments,
-  runManualReassignments,
+  prepareCancellation,
+  prepareReassignments,
 } from '../../../admin/manual-reassignments.ts';
-import { planOfReassignments } from '../../../admin/plans/cluster-plans.ts';
-import type { Transfer } from '../../../admin/reassignments.ts';
-import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
-import { count } from '../../../common/text/wording.ts';
+import { listThrottles, prepareThrottle, prepareThrottleRemoval } from '../../../admin/replication-throttles.ts';
 import { parseAssignment, readTextArgument, UsageError } from '../arguments.ts';
-import { showConsequences } from '../confirm.ts';
+import { type ChangeFlags, runChange } from '../change-command.ts';
 import type { Session } from '../session.ts';
-import { type MoveFlags, rateOf, runInterruptible, showEvent } from './balance.ts';
+import { type MoveFlags, rateOf } from './balance.ts';
 
-export interface ChoiceFlags {
+export interface ChoiceFlags extends ChangeFlags {
   readonly partition?: number;
-  readonly dryRun?: boolean;
 }
 
-interface ThrottleFlags {
+interface ThrottleFlags extends ChangeFlags {
   readonly topic?: readonly string[];
-  readonly dryRun?: boolean;
 }
 
 export async function listMoves({ cluster, output }: Session): Promise<void> {
@@ -32,7 +26,10 @@ export async function listMoves({ cluster, output }: Session): Promise<void> {
   if (output.isJson) return;
   if (moves.length === 0) return output.line('no reassignments in progress');
   const rows = moves.map((move) => ({
-    ...rowOf(move),
+    partition: partitionName(move),
+    from: move.from.join(),
+    to: move.to.join(),
+    bytes: move.bytes,
     copied: move.copied,
     done: move.bytes === null || move.bytes === 0 ? null : `${Math.floor((100 * move.copied) / move.bytes)} %`,
   }));
@@ -52,71 +49,35 @@ export async function startMoves(
   }
   const ofFile = file === undefined ? [] : parsePlan(await readTextArgument(file, stdin), file);
   const assignments = [...ofFile, ...pairs.map(parseMove)];
-  const plan = await planManualReassignments(cluster, assignments);
-  output.json(plan);
-  showTransfers(session, plan.moves);
-  for (const move of plan.logDirs) output.line(`${partitionName(move)} moves to ${move.path} on broker ${move.broker}`);
-  if (plan.moves.length + plan.logDirs.length === 0) output.line('nothing to move');
-  if (flags.dryRun === true) showConsequences(session, planOfReassignments(plan));
-  return runInterruptible(session, async (signal) => {
-    if (flags.dryRun === true) return;
-    await runManualReassignments(cluster, assignments, { bytesPerSecond, signal, onEvent: showEvent(session) });
+  return runChange(session, flags, {
+    prepare: () => prepareReassignments(cluster, assignments, bytesPerSecond),
+    isLong: true,
+    report: ({ moves, logDirs }) => output.json({ moves, logDirs }),
   });
 }
 
-export async function cancelMoves(session: Session, topics: readonly string[], flags: ChoiceFlags) {
-  const { cluster, output } = session;
-  const { partition, dryRun = false } = flags;
-  const { moves, spared } = await cancelManualReassignments(cluster, { topics, partition }, dryRun, (text) =>
-    output.line(text),
-  );
-  output.json({ moves, spared, changed: !dryRun });
-  if (!output.isJson && moves.length > 0) output.table(moves.map(rowOf), ['partition', 'from', 'to']);
-  output.line(`${dryRun ? 'would cancel' : 'cancelled'} ${count(moves.length, 'move')}`);
-  for (const move of spared) {
-    const text = `${partitionName(move)} is still being reassigned: cancelling would remove an in-sync replica`;
-    output.finding({ status: 'warning', text });
-  }
+export function cancelMoves(session: Session, topics: readonly string[], flags: ChoiceFlags): Promise<number> {
+  const choice = { topics, partition: flags.partition };
+  return runChange(session, flags, { prepare: () => prepareCancellation(session.cluster, choice) });
 }
 
-export function showTransfers({ output }: Session, moves: readonly Transfer[]): void {
-  if (!output.isJson && moves.length > 0) output.table(moves.map(rowOf), ['partition', 'from', 'to', 'bytes']);
-}
-
-export async function showThrottles(session: Session): Promise<void> {
-  const throttles = await listThrottles(session.cluster);
-  session.output.json(throttles);
-  printThrottles(session, throttles);
-}
-
-export async function throttle({ cluster, output }: Session, size: string, flags: ThrottleFlags): Promise<void> {
-  const { topic: topics = [], dryRun = false } = flags;
-  const set = await setThrottle(cluster, { bytesPerSecond: rateOf({ throttle: size }), topics, dryRun });
-  output.json({ ...set, changed: !dryRun });
-  const what = `${count(set.moves, 'move')} and ${count(set.topics.length, 'topic')}`;
-  const rate = `${count(set.bytesPerSecond, 'byte')} per second on ${count(set.brokers.length, 'broker')}`;
-  output.line(`${dryRun ? 'would limit' : 'limited'} ${what} to ${rate}`);
-  if (!dryRun) output.line('run `samsa cluster throttle remove` to lift the throttle');
-}
-
-export async function unthrottle(session: Session, flags: ThrottleFlags): Promise<void> {
-  const { topic: topics = [], dryRun = false } = flags;
-  const removed = await removeThrottles(session.cluster, { topics, dryRun });
-  session.output.json({ ...removed, changed: !dryRun });
-  printThrottles(session, removed);
-  if (removed.brokers.length + removed.topics.length > 0) session.output.line(dryRun ? 'would be removed' : 'removed');
-}
-
-function printThrottles({ output }: Session, { brokers, topics }: Throttles): void {
-  if (output.isJson) return;
+export async function showThrottles({ cluster, output }: Session): Promise<void> {
+  const { brokers, topics } = await listThrottles(cluster);
+  if (output.isJson) return output.json({ brokers, topics });
   const rates = brokers.map((each) => ({ ...each, broker: `${each.broker ?? 'default'}` }));
   if (rates.length > 0) output.table(rates, ['broker', 'leader', 'follower']);
   if (topics.length > 0) output.table(topics, ['topic', 'leader', 'follower']);
   if (rates.length + topics.length === 0) output.line('nothing is throttled');
 }
 
-function rowOf(move: Omit<Transfer, 'bytes'> & { readonly bytes: number | null }) {
-  return { partition: partitionName(move), from: move.from.join(), to: move.to.join(), bytes: move.bytes };
+export async function throttle(session: Session, size: string, flags: ThrottleFlags): Promise<void> {
+  const rate = rateOf({ throttle: size });
+  await runChange(session, flags, { prepare: () => prepareThrottle(session.cluster, rate, flags.topic ?? []) });
+  if (!flags.dryRun) session.output.line('run `samsa cluster throttle remove` to lift the throttle');
+}
+
+export function unthrottle(session: Session, flags: ThrottleFlags): Promise<number> {
+  return runChange(session, flags, { prepare: () => prepareThrottleRemoval(session.cluster, flags.topic ?? []) });
 }
 
 function parseMove(text: string): Assignment {

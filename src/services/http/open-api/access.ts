@@ -69,7 +69,7 @@ export const aclList = closedObject(['acls', 'isEnforced'], {
 
 export const newAcls = {
   type: 'object',
-  properties: { acls: { type: 'array', items: acl, minItems: 1, maxItems: 1000 } },
+  properties: { acls: { type: 'array', items: acl, minItems: 1, maxItems: 1000 }, ...confirmation },
   required: ['acls'],
   additionalProperties: false,
   examples: [{ acls: [{ principal: 'User:alice', operation: 'read', resource: 'topic', name: 'orders' }] }],

@@ -161,8 +161,9 @@ export const offsetReset = requestBody([], [{ to: 'earliest', preview: true }], 
   topic: {
     ...topicName,
     description:
-      'Limits the change to this topic. Default: all topics for which the group has offsets, except the retry topic of a queue',
+      'Limits the change to this topic. Default: the topics in which the group has offsets, and those that its members subscribe to, except the retry topic of a queue',
   },
+  topics: { type: 'array', items: topicName, minItems: 1, description: 'Like `topic`, for several' },
   partition: { ...partition, description: 'Limits the change to this partition of `topic`' },
   offsets: {
     type: 'array',

@@ -167,6 +167,7 @@ export const topicGrowth = requestBody(['partitions'], [{ partitions: 6 }], {
 export const messageDeletion = closedObject([], {
   partition: { ...partition, description: 'Deletes messages from this partition only' },
   before: { ...offset, description: 'Deletes only the messages in `partition` that precede this offset' },
+  beforeTime: { type: 'string', description: 'Keeps the messages from this time on: a date, or 7d for seven days ago' },
   ...confirmation,
 });
 

@@ -2,18 +2,15 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { planDeadLetters, planQueueSettings } from '../../../admin/plans/group-plans.ts';
-import { deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
-import { applyFailureDefaults } from '../../../client/share/failure-defaults.ts';
-import { prepareQueue } from '../../../client/share/queue-settings.ts';
+import { prepareDeadLetters, prepareQueueSettings } from '../../../admin/changes/groups.ts';
+import { deadLetterPage } from '../../../client/share/dead-letters.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
 import { listAsJson } from '../../records/json/sliced-json.ts';
 import { converted, messageText } from '../../records/messages/message-texts.ts';
-import { planIfAsked } from '../confirmation.ts';
+import { changeRoute } from '../change-route.ts';
 import type { HttpContext } from '../context.ts';
 import { NoMemory, reserve } from '../messages/message-memory.ts';
-import { previewed } from '../open-api/plans.ts';
 import {
   deadLetterList,
   deadLetterQuery,
@@ -24,7 +21,6 @@ import {
   resolvedCount,
 } from '../open-api/queues.ts';
 import { documented } from '../open-api/schemas.ts';
-import { abortSignalOf } from '../server/lifecycle.ts';
 import { workerRoutes } from './worker-routes.ts';
 
 /**
@@ -61,31 +57,16 @@ function describeQueueRoute(app: FastifyInstance, context: HttpContext): void {
 }
 
 function configureQueueRoute(app: FastifyInstance, context: HttpContext): void {
-  app.post<QueueRoute & { Body: FromSchema<typeof queueSettings> }>(
-    '/queues/:queue/settings',
-    documented({
-      operationId: 'configureQueue',
-      summary: 'Change the settings of a queue, even if the queue does not exist yet',
-      description: 'Settings are share group configs, so they apply to workers in every language.',
-      params: queueParams,
-      body: queueSettings,
-      response: { 200: previewed, 204: { description: 'The settings are in effect', type: 'null' } },
-    }),
-    async (request, reply) => {
-      const { cluster } = context.clientOf(request);
-      const { queue } = request.params;
-      const { preview, plan: _, ...settings } = request.body;
-      const planned = await planIfAsked(request.body, () => planQueueSettings(cluster, queue, settings));
-      if (preview) return planned;
-
-      await prepareQueue(cluster, queue, settings, (refusal) => {
-        throw refusal;
-      });
-      // A missing backoff does not fail the request. Workers report it when they start.
-      await applyFailureDefaults(cluster, queue, settings, [queue]);
-      return reply.status(204).send();
-    },
-  );
+  changeRoute(app, context, 'POST /queues/:queue/settings', {
+    operationId: 'configureQueue',
+    summary: 'Change the settings of a queue, even if the queue does not exist yet',
+    description: 'Settings are share group configs, so they apply to workers in every language.',
+    params: queueParams,
+    body: queueSettings,
+    response: { 204: { description: 'The settings are in effect', type: 'null' } },
+    prepare: (cluster, { params, body: { preview: _, plan: __, ...settings } }) =>
+      prepareQueueSettings(cluster, params.queue, settings),
+  });
 }
 
 function listDeadLettersRoute(app: FastifyInstance, context: HttpContext): void {
@@ -124,35 +105,23 @@ function listDeadLettersRoute(app: FastifyInstance, context: HttpContext): void 
 
 function resolveDeadLettersRoutes(app: FastifyInstance, context: HttpContext): void {
   for (const action of ['retry', 'discard'] as const) {
-    app.post<QueueRoute & { Body: FromSchema<typeof deadLetterSelection> }>(
-      `/queues/:queue/dead-letters/${action}`,
-      documented({
-        operationId: `${action}DeadLetters`,
-        summary: action === 'retry' ? 'Redeliver dead letters to this queue only' : 'Discard dead letters',
-        description: 'A dead letter can be retried or discarded only once, so the request is safe to repeat.',
-        params: queueParams,
-        body: deadLetterSelection,
-        response: {
-          200: { description: 'The number of dead letters that were retried or discarded', ...resolvedCount },
-        },
-      }),
-      async (request, reply): Promise<FromSchema<typeof resolvedCount>> => {
+    changeRoute(app, context, `POST /queues/:queue/dead-letters/${action}`, {
+      operationId: `${action}DeadLetters`,
+      summary: action === 'retry' ? 'Redeliver dead letters to this queue only' : 'Discard dead letters',
+      description: 'A dead letter can be retried or discarded only once, so the request is safe to repeat.',
+      params: queueParams,
+      body: deadLetterSelection,
+      response: {
+        200: { description: 'The number of dead letters that were retried or discarded', ...resolvedCount },
+      },
+      prepare(cluster, request, pins, signal) {
         const { ids, all = false } = request.body;
         if (all === (ids !== undefined)) throw new KafkaError('INVALID_REQUEST', 'send either ids or "all": true');
 
         reserveMemory(request, context);
-        const { cluster } = context.clientOf(request);
-        const { queue } = request.params;
-        const selection = ids ?? 'all';
-        const planned = await planIfAsked(request.body, (pins) =>
-          planDeadLetters(cluster, queue, action, selection, pins),
-        );
-        if (planned !== undefined && request.body.preview) return { count: planned.count, plan: planned.plan };
-
-        const signal = abortSignalOf(reply.raw, context.stopping);
-        return resolveDeadLetters(cluster, queue, action, selection, { signal, ends: planned?.ends });
+        return prepareDeadLetters(cluster, request.params.queue, { action, selection: ids ?? 'all', signal }, pins);
       },
-    );
+    });
   }
 }
 

@@ -1,18 +1,18 @@
 /** Routes for consumer groups, including their members, offsets and lag. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { planGroupDeletion, planOfReset } from '../../../admin/plans/group-plans.ts';
-import type { Cluster } from '../../../client/cluster.ts';
+import { byTopic, partitionName } from '../../../../protocol/topic-partition.ts';
+import { prepareGroupDeletion } from '../../../admin/changes/groups.ts';
+import { prepareReset, type ResetRequest } from '../../../admin/changes/reset.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/consume/offset-spec.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
-import { deleteGroup, listGroupsForDisplay } from '../../../client/groups/groups.ts';
+import { listGroupsForDisplay } from '../../../client/groups/groups.ts';
 import { LAG_ONLY, type Progress } from '../../../client/groups/outlook.ts';
 import { progressOf } from '../../../client/groups/progress.ts';
-import { moveOffsets, type OffsetMove, planExactReset, planReset } from '../../../client/groups/reset-offsets.ts';
 import { declaredQueues } from '../../../client/share/queue-settings.ts';
 import { findGroupUnlessDeclared, summarizeQueues } from '../../../client/share/queue-state.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
-import { planIfAsked } from '../confirmation.ts';
+import { changeRoute } from '../change-route.ts';
 import type { HttpContext } from '../context.ts';
 import {
   groupDeletionQuery,
@@ -25,7 +25,6 @@ import {
   movedOffsets,
   offsetReset,
 } from '../open-api/groups.ts';
-import { previewed } from '../open-api/plans.ts';
 import { documented } from '../open-api/schemas.ts';
 
 /** A queue whose partition has no leader must not delay the whole list. */
@@ -39,8 +38,26 @@ interface GroupRoute {
 export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
   listGroupsRoute(app, context);
   describeGroupRoute(app, context);
-  resetOffsetsRoute(app, context);
-  deleteGroupRoute(app, context);
+
+  changeRoute(app, context, 'POST /groups/:group/offsets', {
+    operationId: 'resetOffsets',
+    summary: 'Reset the offsets of an empty group',
+    params: groupParams,
+    querystring: groupQuery,
+    body: offsetReset,
+    response: { 200: { description: 'The old and new offset of each partition', ...movedOffsets } },
+    prepare: (cluster, request, pins) =>
+      prepareReset(cluster, nameOf(request), resetOf(request.body, context.clock.now()), pins),
+  });
+
+  changeRoute(app, context, 'DELETE /groups/:group', {
+    operationId: 'deleteGroup',
+    summary: 'Delete a group without members, and its offsets',
+    params: groupParams,
+    querystring: groupDeletionQuery,
+    response: { 204: { description: 'The group was deleted', type: 'null' } },
+    prepare: (cluster, request) => prepareGroupDeletion(cluster, nameOf(request)),
+  });
 }
 
 function listGroupsRoute(app: FastifyInstance, context: HttpContext): void {
@@ -142,38 +159,14 @@ function figuresOf({ lag, ageMs, inPerSecond, outPerSecond }: Progress) {
   return { lag, timeLagMs: ageMs, inPerSecond, outPerSecond };
 }
 
-function resetOffsetsRoute(app: FastifyInstance, context: HttpContext): void {
-  app.post<GroupRoute & { Body: FromSchema<typeof offsetReset> }>(
-    '/groups/:group/offsets',
-    documented({
-      operationId: 'resetOffsets',
-      summary: 'Reset the offsets of an empty group',
-      params: groupParams,
-      querystring: groupQuery,
-      body: offsetReset,
-      response: { 200: { description: 'The old and new offset of each partition', ...movedOffsets } },
-    }),
-    async (request): Promise<FromSchema<typeof movedOffsets>> => {
-      const { cluster } = context.clientOf(request);
-      const group = nameOf(request);
-      const moves = await movesOf(cluster, group, request.body, context.clock.now());
-      const planned = await planIfAsked(request.body, (pins) => planOfReset(cluster, moves, pins));
-      const offsets = planned?.offsets ?? moves;
-      if (request.body.preview) return { offsets, plan: planned?.plan, changed: false };
-
-      await moveOffsets(cluster, group, offsets);
-      return { offsets, changed: true };
-    },
-  );
-}
-
-function movesOf(
-  cluster: Cluster,
-  group: string,
-  { to, topic, partition, offsets }: FromSchema<typeof offsetReset>,
+function resetOf(
+  { to, topic, topics, partition, offsets }: FromSchema<typeof offsetReset>,
   nowMs: number,
-): Promise<OffsetMove[]> {
-  if (offsets !== undefined && (to ?? topic ?? partition) === undefined) return planExactReset(cluster, group, offsets);
+): ResetRequest {
+  if (offsets !== undefined && (to ?? topic ?? topics ?? partition) === undefined) {
+    const selections = byTopic(offsets).map(([name, partitions]) => ({ topic: name, partitions }));
+    return { to: new Map(offsets.map((each) => [partitionName(each), each.to])), selections };
+  }
   if (offsets !== undefined || to === undefined) {
     throw new KafkaError('INVALID_REQUEST', 'send either "to", optionally with a topic and partition, or "offsets"');
   }
@@ -181,29 +174,8 @@ function movesOf(
     throw new KafkaError('INVALID_REQUEST', `partition ${partition} needs a topic`);
   }
 
-  const scope = topic === undefined ? [] : [{ topic, partitions: partition === undefined ? undefined : [partition] }];
-  return planReset(cluster, group, specOf(String(to), nowMs), scope);
-}
-
-function deleteGroupRoute(app: FastifyInstance, context: HttpContext): void {
-  app.delete<GroupRoute & { Querystring: FromSchema<typeof groupDeletionQuery> }>(
-    '/groups/:group',
-    documented({
-      operationId: 'deleteGroup',
-      summary: 'Delete a group without members, and its offsets',
-      params: groupParams,
-      querystring: groupDeletionQuery,
-      response: { 200: previewed, 204: { description: 'The group was deleted', type: 'null' } },
-    }),
-    async (request, reply) => {
-      const { cluster } = context.clientOf(request);
-      const planned = await planIfAsked(request.query, () => planGroupDeletion(cluster, nameOf(request)));
-      if (request.query.preview) return planned;
-
-      await deleteGroup(cluster, nameOf(request));
-      return reply.status(204).send();
-    },
-  );
+  const one = topic === undefined ? [] : [{ topic, partitions: partition === undefined ? undefined : [partition] }];
+  return { to: specOf(String(to), nowMs), selections: [...one, ...(topics ?? []).map((name) => ({ topic: name }))] };
 }
 
 function nameOf({ params, query }: { params: GroupRoute['Params']; query: GroupRoute['Querystring'] }): string {

@@ -7,12 +7,11 @@ import {
 } from '../../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { planTopicDeletion } from '../../../admin/plans/topic-plans.ts';
+import { prepareTopicDeletion } from '../../../admin/changes/topics.ts';
 import { topicTiers } from '../../../admin/tiers.ts';
 import type { Cluster, TopicMetadata } from '../../../client/cluster.ts';
 import { listOffsetsOnce } from '../../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
-import { withRetriesDeleted } from '../../../client/groups/groups.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { describeConfigs } from '../../../client/resources/configs.ts';
 import { leadersBytes, sumOf } from '../../../client/resources/log-dirs.ts';
@@ -20,10 +19,9 @@ import { messageRates, trafficHistory } from '../../../client/samsa/traffic.ts';
 import { rejectUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../common/config/units.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
-import { planIfAsked } from '../confirmation.ts';
+import { changeRoute } from '../change-route.ts';
 import type { HttpContext } from '../context.ts';
 import { describeCreated } from '../created-topic.ts';
-import { confirmationQuery, previewed } from '../open-api/plans.ts';
 import { closedObject, documented } from '../open-api/schemas.ts';
 import { newTopic, topicDetails, topicHistory, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
 
@@ -120,27 +118,16 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     },
   );
 
-  app.delete<TopicRoute & { Querystring: FromSchema<typeof confirmationQuery> }>(
-    '/topics/:name',
-    documented({
-      operationId: 'deleteTopic',
-      summary: 'Delete a topic and its messages',
-      params: topicParams,
-      querystring: confirmationQuery,
-      response: { 200: previewed, 204: { description: 'The topic was deleted', type: 'null' } },
-    }),
-    async (request, reply) => {
-      const { name } = request.params;
+  changeRoute(app, context, 'DELETE /topics/:name', {
+    operationId: 'deleteTopic',
+    summary: 'Delete a topic and its messages',
+    params: topicParams,
+    response: { 204: { description: 'The topic was deleted', type: 'null' } },
+    prepare(cluster, { params: { name } }) {
       context.systemTopics.refuse(name, 'deleting it');
-      const client = context.clientOf(request);
-      const planned = await planIfAsked(request.query, () => planTopicDeletion(client.cluster, name));
-      if (request.query.preview) return planned;
-
-      const [deleted] = await withRetriesDeleted(client.cluster, () => client.deleteTopics([name]));
-      throwIfFailed(deleted!, `Deleting ${name}`);
-      return reply.status(204).send();
+      return prepareTopicDeletion(cluster, name);
     },
-  );
+  });
 }
 
 function topicNamed(client: LocalClient, name: string): Promise<TopicMetadata> {

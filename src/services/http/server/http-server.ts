@@ -320,6 +320,7 @@ function createContext(parts: ContextParts): HttpContext {
     get idempotency() {
       return idempotency!;
     },
+    confirmations: new Map(),
     operations: new OperationRunner(config.nodeId, () => broker.settings()),
   };
 }

@@ -3,13 +3,13 @@
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { partitionName } from '../../../../../protocol/topic-partition.ts';
-import { addPartitions, deleteRecordsOfEach, type RecordDeletion } from '../../../../admin/partitions.ts';
-import { planRecordDeletion } from '../../../../admin/plans/topic-plans.ts';
-import { type Cluster, isTransientFailure, type TopicMetadata } from '../../../../client/cluster.ts';
+import { prepareRecordDeletion } from '../../../../admin/changes/topics.ts';
+import { addPartitions, mayHaveDeleted, type RecordDeletion } from '../../../../admin/partitions.ts';
+import { type OffsetSpec, parseTime } from '../../../../client/consume/offset-spec.ts';
 import { requestError } from '../../../../client/errors.ts';
 import { someOf } from '../../../../common/text/wording.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
-import { planIfAsked } from '../../confirmation.ts';
+import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
 import { previewed } from '../../open-api/plans.ts';
 import { documented, failuresWith } from '../../open-api/schemas.ts';
@@ -49,59 +49,46 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
     },
   );
 
-  app.delete<TopicRoute & { Querystring: FromSchema<typeof messageDeletion> }>(
-    '/topics/:name/messages',
-    documented({
-      operationId: 'deleteMessages',
-      summary: 'Empty a topic or a partition',
-      description:
-        'The topic, its configs and the committed offsets are kept. Offsets are not reset for new messages. ' +
-        'Unless all partitions succeed, the response is an error. If the deletion was attempted, its `partitions` has the outcome of each one.',
-      params: topicParams,
-      querystring: messageDeletion,
-      response: {
-        200: { description: 'The new log start offsets, or the plan', anyOf: [deletedMessages, previewed] },
-        ...failuresWith(deletionProblem),
-      },
-    }),
-    async (request): Promise<FromSchema<typeof deletedMessages | typeof previewed>> => {
-      const { name: topic } = request.params;
-      const { partition, before } = request.query;
+  changeRoute(app, context, 'DELETE /topics/:name/messages', {
+    operationId: 'deleteMessages',
+    summary: 'Empty a topic or a partition',
+    description:
+      'The topic, its configs and the committed offsets are kept. Offsets are not reset for new messages. ' +
+      'Unless all partitions succeed, the response is an error. If the deletion was attempted, its `partitions` has the outcome of each one.',
+    params: topicParams,
+    querystring: messageDeletion,
+    response: {
+      200: { description: 'The new log start offsets, or the plan', anyOf: [deletedMessages, previewed] },
+      ...failuresWith(deletionProblem),
+    },
+    prepare(cluster, { params: { name: topic }, query: { partition, before, beforeTime } }, pins) {
       if (before !== undefined && partition === undefined) {
         throw new KafkaError('INVALID_REQUEST', `before=${before} needs a partition`);
       }
-      const { cluster } = context.clientOf(request);
       context.systemTopics.refuse(topic, 'deleting its records');
-      const chosen = await partitionsOf(cluster, topic, partition);
-      const places = chosen.map(({ partitionIndex }) => ({ topic, partition: partitionIndex }));
-      const planned = await planIfAsked(request.query, (pins) =>
-        planRecordDeletion(cluster, topic, request.query, pins),
-      );
-      if (planned !== undefined && request.query.preview) return { plan: planned.plan };
-
-      const results = await deleteRecordsOfEach(cluster, planned?.deletions ?? places, before);
-      return deletionResponse(
-        topic,
-        results.sort((a, b) => a.partition - b.partition),
-      );
+      const partitions = partition === undefined ? undefined : [partition];
+      const request = { topic, partitions, before: firstKept(before, beforeTime, context.clock.now()) };
+      return prepareRecordDeletion(cluster, request, pins);
     },
-  );
+    previewed: () => ({}),
+    applied: (result) => deletionResponse(result.partitions),
+  });
 }
 
 /** Throws unless every partition succeeded. The error has each partition's outcome, and its `detail` summarizes them. */
-function deletionResponse(topic: string, results: readonly RecordDeletion[]): FromSchema<typeof deletedMessages> {
+function deletionResponse(results: readonly RecordDeletion[]): FromSchema<typeof deletedMessages> {
   const partitions = results.map(outcomeOf);
   const failures = results.flatMap((result) => ('failure' in result ? [result.failure] : []));
   if (failures.length === 0) return { partitions };
 
   const cause = failures.find(mayHaveDeleted) ?? failures[0]!;
-  const problem = problemOf(explained(topic, cause));
+  const problem = problemOf(explained(cause));
   if (partitions.every(({ outcome }) => outcome === 'rejected')) {
     throw new ProblemError({ ...problem, partitions }, { cause });
   }
 
   const summary = [...Map.groupBy(partitions, ({ outcome }) => outcome)].map(([outcome, group]) => {
-    const names = group.map(({ partition }) => partitionName({ topic, partition }));
+    const names = group.map(({ partition }) => partitionName({ topic: results[0]!.topic, partition }));
     return `${SUMMARIES[outcome]} ${someOf(names)}`;
   });
   const detail = `${summary.join('; ')}. Cause: ${problem.detail}`;
@@ -109,37 +96,24 @@ function deletionResponse(topic: string, results: readonly RecordDeletion[]): Fr
 }
 
 function outcomeOf(result: RecordDeletion): PartitionOutcome {
-  const { topic, partition } = result;
+  const { partition } = result;
   if ('earliest' in result) return { partition, outcome: 'deleted', earliest: result.earliest };
 
-  const { error, errorCode, message: detail } = explained(topic, result.failure);
+  const { error, errorCode, message: detail } = explained(result.failure);
   return { partition, outcome: mayHaveDeleted(result.failure) ? 'unknown' : 'rejected', error, errorCode, detail };
 }
 
-/** A leader deletes first and then waits for its followers, so even a timeout or a change of leader may come too late. */
-function mayHaveDeleted(failure: unknown): boolean {
-  return isTransientFailure(failure) || requestError(failure).error === 'UNKNOWN_SERVER_ERROR';
-}
-
-function explained(topic: string, failure: unknown): KafkaError {
+/** POLICY_VIOLATION would have status 403, although the user is authorized. */
+function explained(failure: unknown): KafkaError {
   const error = requestError(failure);
-  if (error.error !== 'POLICY_VIOLATION') return error;
-  const sentence = `${topic} has cleanup.policy=compact, so its records cannot be deleted. Set its cleanup.policy to compact,delete first`;
-  return new KafkaError('INVALID_REQUEST', sentence, { cause: failure });
+  return error.error === 'POLICY_VIOLATION'
+    ? new KafkaError('INVALID_REQUEST', error.message, { cause: failure })
+    : error;
 }
 
-/**
- * Returns the given partition, or all partitions of the topic if none is given. Rejects with UNKNOWN_TOPIC_OR_PARTITION
- * if the topic or partition does not exist.
- */
-async function partitionsOf(
-  cluster: Cluster,
-  topic: string,
-  partition: number | undefined,
-): Promise<TopicMetadata['partitions']> {
-  const { partitions } = await cluster.topic(topic);
-  const chosen = partitions.filter(({ partitionIndex }) => partitionIndex === (partition ?? partitionIndex));
-  if (chosen.length > 0) return chosen;
-  const sentence = `${topic} has no partition ${partition}; its partition count is ${partitions.length}`;
-  throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', sentence);
+function firstKept(offset: number | undefined, time: string | undefined, nowMs: number): OffsetSpec | undefined {
+  if (time === undefined) return offset === undefined ? undefined : { kind: 'offset', offset };
+  const timestamp = parseTime(time, nowMs);
+  if (timestamp !== undefined && offset === undefined) return { kind: 'time', timestamp };
+  throw new KafkaError('INVALID_REQUEST', 'beforeTime must be a date or a duration such as 7d, and excludes before');
 }

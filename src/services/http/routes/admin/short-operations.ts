@@ -4,169 +4,102 @@
  */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
-import { checkedPlan, previewOrRun } from '../../confirmation.ts';
+import { prepareElections } from '../../../../admin/elections.ts';
+import { describeReassignments, prepareCancellation } from '../../../../admin/manual-reassignments.ts';
+import { listControllers, prepareVoterAddition, prepareVoterRemoval } from '../../../../admin/nodes/controllers.ts';
+import { prepareFeatureChange } from '../../../../admin/nodes/features.ts';
+import { listThrottles, prepareThrottle, prepareThrottleRemoval } from '../../../../admin/replication-throttles.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { listFeatures } from '../../../../client/resources/features.ts';
+import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
 import * as schemas from '../../open-api/operations.ts';
-import { failures } from '../../open-api/schemas.ts';
+import { documented } from '../../open-api/schemas.ts';
 import type { BrokerRouteOptions } from '../broker.ts';
-import { addressOf, adminAccess, rateOf } from './operation-support.ts';
+import { addressOf, rateOf } from './operation-support.ts';
 
-type Access = ReturnType<typeof adminAccess>;
-type Body<Name extends keyof typeof schemas> = { Body: FromSchema<(typeof schemas)[Name]> };
-type HandlerResponse<Name extends keyof typeof schemas> = Promise<FromSchema<(typeof schemas)[Name]>>;
+const readMoves = async (cluster: Cluster) => ({ moves: await describeReassignments(cluster) });
+const readControllers = async (cluster: Cluster) => ({ controllers: await listControllers(cluster) });
 
-export function shortOperationRoutes(app: FastifyInstance, context: HttpContext, options: BrokerRouteOptions): void {
-  const access = adminAccess(context);
-  moveRoutes(app, access);
-  electionRoutes(app, access);
-  controllerRoutes(app, access);
-  featureRoutes(app, access, options);
-  throttleRoutes(app, access);
-}
+const LISTS = [
+  ['moves', 'listMoves', 'All reassignments in progress, regardless of who started them', schemas.moveList, readMoves],
+  ['controllers', 'listControllers', 'The voters and observers', schemas.controllerList, readControllers],
+  ['features', 'listFeatures', 'The supported and current feature levels', schemas.featureList, listFeatures],
+  ['throttles', 'listThrottles', 'The replication throttles', schemas.throttleList, listThrottles],
+] as const;
 
-function described(operationId: string, summary: string, response: object, request: object = {}) {
-  return {
-    schema: { operationId, summary, ...request, response: { 200: { description: 'Done', ...response }, ...failures } },
-  };
-}
+export function shortOperationRoutes(app: FastifyInstance, context: HttpContext, { broker }: BrokerRouteOptions): void {
+  for (const [name, operationId, summary, schema, read] of LISTS) {
+    app.get(`/cluster/${name}`, documented({ operationId, summary, response: done(schema) }), async (request) => {
+      context.checkClusterAccess(request, 'DESCRIBE');
+      return read(context.clientOf(request).cluster);
+    });
+  }
 
-function moveRoutes(app: FastifyInstance, access: Access): void {
-  app.get(
-    '/cluster/moves',
-    described('listMoves', 'All reassignments in progress, regardless of who started them', schemas.moveList),
-    async (request): HandlerResponse<'moveList'> => {
-      const { admin, cluster } = await access(request, true);
-      return { moves: await admin.describeReassignments(cluster) };
-    },
-  );
-  app.post<Body<'cancellation'>>(
-    '/cluster/moves/cancel',
-    described('cancelMoves', 'Cancel reassignments and restore the original replicas', schemas.cancelled, {
-      body: schemas.cancellation,
-    }),
-    async (request): HandlerResponse<'cancelled'> => {
-      const { preview, topics = [], partition } = request.body;
-      const { admin, cluster } = await access(request, preview);
-      const run = (dryRun: boolean) => admin.cancelManualReassignments(cluster, { topics, partition }, dryRun);
-      return { ...(await previewOrRun(request.body, run, admin.planOfCancellation)), changed: !preview };
-    },
-  );
-}
+  changeRoute(app, context, 'POST /cluster/moves/cancel', {
+    operationId: 'cancelMoves',
+    summary: 'Cancel reassignments and restore the original replicas',
+    body: schemas.cancellation,
+    response: done(schemas.cancelled),
+    isOfCluster: true,
+    prepare: (cluster, { body: { topics = [], partition } }) => prepareCancellation(cluster, { topics, partition }),
+  });
 
-function electionRoutes(app: FastifyInstance, access: Access): void {
-  app.post<Body<'election'>>(
-    '/cluster/elections',
-    described('electLeaders', 'Elect the preferred leader (the first replica) of each partition', schemas.elected, {
-      body: schemas.election,
-    }),
-    async (request): HandlerResponse<'elected'> => {
-      const { preview, topic, partition, unclean = false } = request.body;
+  changeRoute(app, context, 'POST /cluster/elections', {
+    operationId: 'electLeaders',
+    summary: 'Elect the preferred leader (the first replica) of each partition',
+    body: schemas.election,
+    response: done(schemas.elected),
+    isOfCluster: true,
+    prepare(cluster, { body: { topic, partition, unclean = false } }) {
       if (topic === undefined && unclean) throw new KafkaError('INVALID_REQUEST', 'an unclean election needs a topic');
-      const { admin, cluster } = await access(request, preview);
-      const kind = unclean ? 'unclean' : 'preferred';
-      const planned = await admin.planElections(cluster, kind, {
-        topics: topic === undefined ? [] : [topic],
-        partition,
-      });
-      const { plan } = await checkedPlan(request.body, () => ({ plan: admin.planOfElections(kind, planned) }));
-      if (preview) return { partitions: planned, plan, changed: false };
-      return { partitions: await admin.holdElections(cluster, kind, planned), changed: true };
+      const choice = { topics: topic === undefined ? [] : [topic], partition };
+      return prepareElections(cluster, unclean ? 'unclean' : 'preferred', choice);
     },
-  );
+  });
+
+  changeRoute(app, context, 'PUT /cluster/controllers/:id', {
+    operationId: 'changeVote',
+    summary: 'Add or remove a voter',
+    params: schemas.nodeParams,
+    body: schemas.vote,
+    response: done(schemas.voterChange),
+    isOfCluster: true,
+    prepare: (cluster, { params: { id }, body: { isVoter, address } }) =>
+      isVoter ? prepareVoterAddition(cluster, id, { address: addressOf(address) }) : prepareVoterRemoval(cluster, id),
+  });
+
+  changeRoute(app, context, 'PATCH /cluster/features', {
+    operationId: 'changeFeatures',
+    summary: 'Upgrade or downgrade feature levels',
+    body: schemas.featureUpdate,
+    response: done(schemas.featureChanges),
+    isOfCluster: true,
+    prepare(cluster, { body: { direction, release: name, levels = {} } }) {
+      const release = name === undefined ? undefined : broker.levelsOfRelease(name);
+      return prepareFeatureChange(cluster, { direction, release, levels: new Map(Object.entries(levels)) });
+    },
+  });
+
+  changeRoute(app, context, 'PUT /cluster/throttles', {
+    operationId: 'setThrottle',
+    summary: 'Throttle the reassignments in progress',
+    body: schemas.newThrottle,
+    response: done(schemas.throttleSet),
+    isOfCluster: true,
+    prepare: (cluster, { body }) => prepareThrottle(cluster, rateOf(body.throttle), body.topics ?? []),
+  });
+
+  changeRoute(app, context, 'POST /cluster/throttles/remove', {
+    operationId: 'removeThrottles',
+    summary: 'Remove the throttles of all live brokers and all topics',
+    body: schemas.throttleRemoval,
+    response: done(schemas.throttlesRemoved),
+    isOfCluster: true,
+    prepare: (cluster, { body }) => prepareThrottleRemoval(cluster, body.topics ?? []),
+  });
 }
 
-function controllerRoutes(app: FastifyInstance, access: Access): void {
-  app.get(
-    '/cluster/controllers',
-    described('listControllers', 'The controllers, both voters and observers', schemas.controllerList),
-    async (request): HandlerResponse<'controllerList'> => {
-      const { admin, cluster } = await access(request, true);
-      return { controllers: await admin.listControllers(cluster) };
-    },
-  );
-  app.put<Body<'vote'> & { Params: FromSchema<typeof schemas.nodeParams> }>(
-    '/cluster/controllers/:id',
-    described('changeVote', 'Add or remove a voter', schemas.voterChange, {
-      params: schemas.nodeParams,
-      body: schemas.vote,
-    }),
-    async (request): HandlerResponse<'voterChange'> => {
-      const { id } = request.params;
-      const { preview, isVoter, address } = request.body;
-      const { admin, cluster } = await access(request, preview);
-      const run = (dryRun: boolean) =>
-        isVoter
-          ? admin.addController(cluster, id, { address: addressOf(address), dryRun })
-          : admin.removeController(cluster, id, dryRun);
-      const { from, to, isNeeded, plan } = await previewOrRun(request.body, run, admin.planOfVoters);
-      return { from, to, plan, changed: isNeeded && !preview };
-    },
-  );
-}
-
-function featureRoutes(app: FastifyInstance, access: Access, { broker }: BrokerRouteOptions): void {
-  app.get(
-    '/cluster/features',
-    described('listFeatures', 'The supported and current feature levels', schemas.featureList),
-    async (request): HandlerResponse<'featureList'> => {
-      const { admin, cluster } = await access(request, true);
-      return admin.listFeatures(cluster);
-    },
-  );
-  app.patch<Body<'featureUpdate'>>(
-    '/cluster/features',
-    described('changeFeatures', 'Upgrade or downgrade feature levels', schemas.featureChanges, {
-      body: schemas.featureUpdate,
-    }),
-    async (request): HandlerResponse<'featureChanges'> => {
-      const { preview, direction, release, levels = {} } = request.body;
-      const { admin, cluster } = await access(request, preview);
-      const wanted = {
-        direction,
-        release: release === undefined ? undefined : broker.levelsOfRelease(release),
-        levels: new Map(Object.entries(levels)),
-      };
-      const run = async (dryRun: boolean) => ({ features: await admin.changeFeatures(cluster, { ...wanted, dryRun }) });
-      const result = await previewOrRun(request.body, run, ({ features }) => admin.planOfFeatures(features));
-      return { ...result, changed: !preview && result.features.length > 0 };
-    },
-  );
-}
-
-function throttleRoutes(app: FastifyInstance, access: Access): void {
-  app.get(
-    '/cluster/throttles',
-    described('listThrottles', 'The replication throttles', schemas.throttleList),
-    async (request): HandlerResponse<'throttleList'> => {
-      const { admin, cluster } = await access(request, true);
-      return admin.listThrottles(cluster);
-    },
-  );
-
-  app.put<Body<'newThrottle'>>(
-    '/cluster/throttles',
-    described('setThrottle', 'Throttle the reassignments in progress', schemas.throttleSet, {
-      body: schemas.newThrottle,
-    }),
-    async (request): HandlerResponse<'throttleSet'> => {
-      const { preview, throttle, topics = [] } = request.body;
-      const { admin, cluster } = await access(request, preview);
-      const run = (dryRun: boolean) => admin.setThrottle(cluster, { bytesPerSecond: rateOf(throttle), topics, dryRun });
-      return { ...(await previewOrRun(request.body, run, admin.planOfThrottle)), changed: !preview };
-    },
-  );
-
-  app.post<Body<'throttleRemoval'>>(
-    '/cluster/throttles/remove',
-    described('removeThrottles', 'Remove the throttles of all live brokers and all topics', schemas.throttlesRemoved, {
-      body: schemas.throttleRemoval,
-    }),
-    async (request): HandlerResponse<'throttlesRemoved'> => {
-      const { preview, topics = [] } = request.body;
-      const { admin, cluster } = await access(request, preview);
-      const run = (dryRun: boolean) => admin.removeThrottles(cluster, { topics, dryRun });
-      return { ...(await previewOrRun(request.body, run, admin.planOfThrottleRemoval)), changed: !preview };
-    },
-  );
+function done(schema: object) {
+  return { 200: { description: 'Done', ...schema } };
 }

@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { scramMechanisms } from '../../../../../protocol/sasl/scram.ts';
-import { planOfUserDeletion, planPassword, planQuotas } from '../../../../admin/plans/access-plans.ts';
-import { alterQuotas, describeQuotas } from '../../../../admin/quotas.ts';
-import { checkedQuotaOwner, checkUserName, quotaMistake } from '../../../../admin/rule-mistakes.ts';
-import { describeUsers, removePassword, setPassword } from '../../../../admin/users.ts';
+import { preparePassword, prepareQuotas, prepareUserDeletion } from '../../../../admin/changes/access.ts';
+import { describeQuotas } from '../../../../admin/quotas.ts';
+import { quotaMistake } from '../../../../admin/rule-mistakes.ts';
+import { describeUsers } from '../../../../admin/users.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { principalName } from '../../../../common/security/principal.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
-import { checkedPlan, planIfAsked } from '../../confirmation.ts';
+import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
 import {
   DEFAULT_OWNER,
@@ -19,10 +19,7 @@ import {
   userList,
   userParams,
 } from '../../open-api/access.ts';
-import { confirmationQuery, previewed } from '../../open-api/plans.ts';
 import { documented } from '../../open-api/schemas.ts';
-
-type UserRoute = { Params: FromSchema<typeof userParams> };
 
 export function userRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get(
@@ -50,66 +47,31 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
     },
   );
 
-  app.put<UserRoute & { Body: FromSchema<typeof newPassword> }>(
-    '/users/:name',
-    documented({
-      operationId: 'setPassword',
-      summary: 'Create a user or change its password',
-      description: 'Sets both SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password remains valid.',
-      params: userParams,
-      body: newPassword,
-      response: { 200: previewed, 204: { description: 'The password was set', type: 'null' } },
-    }),
-    async (request, reply) => {
+  changeRoute(app, context, 'PUT /users/:name', {
+    operationId: 'setPassword',
+    summary: 'Create a user or change its password',
+    description: 'Sets both SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password remains valid.',
+    params: userParams,
+    body: newPassword,
+    response: { 204: { description: 'The password was set', type: 'null' } },
+    prepare: (cluster, { params, body }) =>
+      preparePassword(cluster, params.name, { ...body, mechanisms: () => scramMechanisms }),
+  });
+
+  changeRoute(app, context, 'DELETE /users/:name', {
+    operationId: 'deleteUser',
+    summary: 'Delete the credentials of a user. Its ACLs and quotas are kept',
+    description: 'Users cannot delete themselves, so that the last administrator remains.',
+    params: userParams,
+    response: { 204: { description: 'The credentials were deleted', type: 'null' } },
+    async prepare(cluster, request) {
       const { name } = request.params;
-      const planned = await planIfAsked(request.body, () => planPassword(context.clientOf(request).cluster, name));
-      if (request.body.preview) return planned;
-
-      // Use `outliving`, because a user who changes their own password may be disconnected before the work has
-      // finished.
-      await context.outliving(request, async ({ cluster }) => {
-        await checkUserName(cluster, name);
-        if (request.body.isNew === true && (await describeUsers(cluster)).some((each) => each.name === name)) {
-          throw new KafkaError('DUPLICATE_RESOURCE', `${name} already exists`);
-        }
-        // Send a separate request for each mechanism, because Kafka allows only one change per user in a request.
-        for (const mechanism of scramMechanisms) await setPassword(cluster, name, request.body.password, mechanism);
-      });
-      return reply.status(204).send();
+      const change = await prepareUserDeletion(cluster, name);
+      if (context.loginOf(request).principal.name !== name) return change;
+      const message = `you are signed in as ${name}, and would lock yourself out. Sign in as another administrator to delete this user`;
+      throw new KafkaError('INVALID_REQUEST', message);
     },
-  );
-
-  app.delete<UserRoute & { Querystring: FromSchema<typeof confirmationQuery> }>(
-    '/users/:name',
-    documented({
-      operationId: 'deleteUser',
-      summary: 'Delete the credentials of a user. Its ACLs and quotas are kept',
-      description: 'Users cannot delete themselves, so that the last administrator remains.',
-      params: userParams,
-      querystring: confirmationQuery,
-      response: { 200: previewed, 204: { description: 'The credentials were deleted', type: 'null' } },
-    }),
-    async (request, reply) => {
-      const { name } = request.params;
-      const planned = await context.outliving(request, async ({ cluster }) => {
-        const user = (await describeUsers(cluster)).find((each) => each.name === name);
-        if (user === undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `there is no user ${name}`);
-        if (context.loginOf(request).principal.name === name) {
-          const message = `you are signed in as ${name}, and would lock yourself out. Sign in as another administrator to delete this user`;
-          throw new KafkaError('INVALID_REQUEST', message);
-        }
-        const checked = await checkedPlan(request.query, () => ({ plan: planOfUserDeletion(user) }));
-        if (request.query.preview) return checked;
-
-        const used = scramMechanisms.filter((each) =>
-          user.credentials.some(({ mechanism }) => mechanism === each.name),
-        );
-        for (const mechanism of used) await removePassword(cluster, name, mechanism);
-        return undefined;
-      });
-      return planned ?? reply.status(204).send();
-    },
-  );
+  });
 }
 
 export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
@@ -135,32 +97,22 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
     },
   );
 
-  app.patch<{ Body: FromSchema<typeof quotaChanges> }>(
-    '/quotas',
-    documented({
-      operationId: 'changeQuotas',
-      summary: 'Set or remove quotas of a user, a client ID, both together, or an IP address',
-      description: 'Reads `*` as the default quota and `User:ann` as `ann`, and refuses other names that match nobody.',
-      body: quotaChanges,
-      response: { 200: previewed, 204: { description: 'The quotas are in effect', type: 'null' } },
-    }),
-    async (request, reply) => {
-      const { user, clientId, ip, values } = request.body;
+  changeRoute(app, context, 'PATCH /quotas', {
+    operationId: 'changeQuotas',
+    summary: 'Set or remove quotas of a user, a client ID, both together, or an IP address',
+    description: 'Reads `*` as the default quota and `User:ann` as `ann`, and refuses other names that match nobody.',
+    body: quotaChanges,
+    response: { 204: { description: 'The quotas are in effect', type: 'null' } },
+    prepare(cluster, { body: { user, clientId, ip, values } }) {
       if ((user ?? clientId ?? ip) === undefined) {
         throw new KafkaError('INVALID_REQUEST', `specify the quota entity: user, clientId or ip`);
       }
       const stored = (name: string | undefined) => (name === DEFAULT_OWNER ? null : name);
       const typed = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
       const changes = Object.entries(values).map(([key, value]) => [key, numberOf(key, value)] as const);
-      const { cluster } = context.clientOf(request);
-      const owner = await checkedQuotaOwner(cluster, typed, changes);
-      const planned = await planIfAsked(request.body, () => planQuotas(cluster, owner, changes));
-      if (request.body.preview) return planned;
-
-      await alterQuotas(cluster, owner, changes);
-      return reply.status(204).send();
+      return prepareQuotas(cluster, typed, changes);
     },
-  );
+  });
 }
 
 function numberOf(key: string, value: string | number | null): number | null {

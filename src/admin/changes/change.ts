@@ -1,8 +1,40 @@
 /**
- * What a change would do, in the form that every preview, prompt and dry run shows. Plans are not stored: a confirmed
- * change is planned again, and runs only if the result has the confirmed ID (ADR 0063).
+ * A change by an operator, in the form that the CLI, HTTP and the console all preview and apply. Plans are not stored: a
+ * confirmed change is prepared again, and runs only if its plan has the confirmed ID (ADR 0063).
  */
 import { createHash } from 'node:crypto';
+import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import type { Move } from '../balancer/layout.ts';
+
+export interface Change<Details = object, Result = Details> {
+  /**
+   * Validates and plans the change, and changes nothing. It is optional before `apply`, because it can need a further
+   * permission or an available leader.
+   */
+  preview(): Promise<Details & { readonly plan: Plan }>;
+  /** @param cluster may be another client than the one that prepared the change, whose connection can be closed by now */
+  apply(cluster: Cluster, run: Run): Promise<Result>;
+}
+
+export interface Run {
+  /** Aborting cancels the ongoing reassignments. The change then rejects with the reason, and a rerun resumes it. */
+  readonly signal: AbortSignal;
+  readonly onEvent: (event: RunEvent) => void;
+}
+
+export type RunEvent =
+  | { readonly type: 'step'; readonly text: string }
+  | { readonly type: 'finding'; readonly finding: Finding }
+  | { readonly type: 'plan'; readonly moves: readonly Move[] }
+  | {
+      readonly type: 'progress';
+      readonly done: number;
+      readonly moves: number;
+      /** Total bytes copied, including those of reassignments still in progress. */
+      readonly copiedBytes: number;
+      readonly bytes: number;
+    };
 
 export interface Plan {
   readonly id: string;
