@@ -80,8 +80,8 @@ export function findGroup(cluster: Cluster, groupId: string): Promise<Group> {
 
 /** Like `findGroup`, but without retries. */
 export async function findGroupOnce(cluster: Cluster, groupId: string): Promise<Group> {
-  const { nodeId: coordinator, host, port } = await cluster.findCoordinator(groupId);
-  const link = await cluster.at({ host, port });
+  const { nodeId: coordinator } = await cluster.findCoordinator(groupId);
+  const link = await cluster.coordinator(groupId);
   for (const type of DESCRIBED_TYPES) {
     const [found] = await describeGroups(link, type, [groupId]);
     if (found instanceof KafkaError) throw found;
