@@ -80,10 +80,10 @@ export async function prepareReset(cluster: Cluster, groupId: string, { to, sele
   };
 }
 
-/** A reset can create a group, and a user may reset a topic without the permission to describe the group's others. */
+/** A reset can create a group, even one with an empty ID, and needs no permission to describe the group's other topics. */
 async function subscriptionOf(cluster: Cluster, groupId: string) {
   const group = await findGroup(cluster, groupId).catch((failure: unknown) => {
-    const expected = ['GROUP_ID_NOT_FOUND', 'TOPIC_AUTHORIZATION_FAILED'];
+    const expected = ['GROUP_ID_NOT_FOUND', 'INVALID_GROUP_ID', 'TOPIC_AUTHORIZATION_FAILED'];
     if (!(failure instanceof KafkaError && expected.includes(failure.error))) throw failure;
   });
   const members = group?.members ?? [];

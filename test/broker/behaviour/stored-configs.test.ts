@@ -50,7 +50,9 @@ async function startWithTopics(): Promise<TestBroker> {
 
 async function run({ port }: TestBroker, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await cli(port, args);
-  expect({ code, stderr }, args.join(' ')).toEqual({ code: 0, stderr: '' });
+  // A shorter retention or another cleanup policy prints what it deletes.
+  const errors = stderr.replace(/^samsa: warning: .* will be deleted.*\n/gm, '');
+  expect({ code, errors }, args.join(' ')).toEqual({ code: 0, errors: '' });
   return stdout;
 }
 
