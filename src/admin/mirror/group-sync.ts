@@ -19,6 +19,7 @@ import {
   configsOfGroup,
   type GroupConfigs,
   incompleteQueues,
+  topicsWithJobs,
   withKnownConfigs,
   withoutLocalDeadLetters,
 } from '../copy/group-configs.ts';
@@ -56,9 +57,12 @@ interface GroupSync {
 
 /**
  * Copies group configs and offsets. A copied offset never points past the mirrored records.
- * @returns the groups that belong to the mirror, and separately the groups that consume other topics in this cluster
+ * @returns the groups that belong to the mirror, separately the groups that consume other topics in this cluster, and the
+ * topics of the source's queues
  */
-export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; shared: ReadonlySet<string> }> {
+export async function syncGroups(
+  sync: GroupSync,
+): Promise<{ groups: string[]; shared: ReadonlySet<string>; queueTopics: ReadonlySet<string> }> {
   const { source, destination, ledger, topics, notes } = sync;
   const offsets = await readGroupOffsets(source, topics, (sentence) => notes.push(sentence));
   const localOffsets = await readGroupOffsets(destination, sync.localTopics);
@@ -108,7 +112,11 @@ export async function syncGroups(sync: GroupSync): Promise<{ groups: string[]; s
     else notes.push(`the offsets of group ${group} are not copied, because ${reason} in this cluster`);
   }
   if (ends.failure !== undefined) throw ends.failure;
-  return { groups: [...groups].filter((group) => !shared.has(group)), shared };
+  return {
+    groups: [...groups].filter((group) => !shared.has(group)),
+    shared,
+    queueTopics: topicsWithJobs(configs, offsets),
+  };
 }
 
 /** Returns the groups that have ever had members in a cluster. The others were only given offsets. */

@@ -10,7 +10,7 @@ import { isPortableConfig } from '../../common/config/topic-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { count, someOf } from '../../common/text/wording.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
-import { forbiddenTopics, readTopics, type TopicDefinition } from '../copy/topics.ts';
+import { forbiddenTopics, readTopics, type TopicDefinition, withOwnLimitsOnly } from '../copy/topics.ts';
 import { addPartitions } from '../partitions.ts';
 import { AclSync } from './acl-sync.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
@@ -127,7 +127,11 @@ export class MetadataSync {
       notes: result.notes,
       problems: result.problems,
     };
-    const { groups = [], shared } = (await attempt('group offsets', syncGroups(sync))) ?? {};
+    const { groups = [], shared, queueTopics } = (await attempt('group offsets', syncGroups(sync))) ?? {};
+    for (const topic of topics) {
+      if (slices?.isOver) await slices.pause();
+      await attempt(`topic ${topic.name}`, this.#syncConfigs(topic, queueTopics));
+    }
     result.copied.groups = groups.length;
     await copyAcls(ResourceType.GROUP, groups, (group) => shared?.has(group) ?? true);
 
@@ -227,8 +231,21 @@ export class MetadataSync {
       throw new KafkaError('TOPIC_ALREADY_EXISTS', `${why}; delete it here to mirror it from the start`);
     }
     if (local.partitions < partitions) await addPartitions(destination, name, partitions);
+  }
+
+  /** @param queueTopics the topics of the source's queues. If they are unknown, inherited limits stay as they are. */
+  async #syncConfigs(topic: TopicDefinition, queueTopics: ReadonlySet<string> | undefined): Promise<void> {
+    const { destination } = this.#options;
+    const { name, inheritedLimits = [] } = topic;
+    const local = this.#copyOf(topic);
+    if (local === undefined) return;
+
+    const isOwn = (key: string): boolean => !inheritedLimits.includes(key);
+    const all = adaptConfigs(name, new Map(Object.entries(topic.configs))).configs;
+    const configs = queueTopics?.has(name) ? withOwnLimitsOnly(all, isOwn) : all;
     const changes = [...new Set([...configs.keys(), ...local.configs.keys()])]
       .filter((key) => isPortableConfig(key) && configs.get(key) !== local.configs.get(key))
+      .filter((key) => queueTopics !== undefined || isOwn(key))
       .map((key) => ({
         name: key,
         value: configs.get(key) ?? null,

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { Archive, segmentsOf } from '../../../src/admin/backup/archive.ts';
 import { addAcls } from '../../../src/admin/copy/acls.ts';
+import { readTopics } from '../../../src/admin/copy/topics.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
 import { ensureTopic } from '../../../src/client/resources/topics.ts';
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts';
@@ -47,6 +48,17 @@ describe.each(['restore', 'mirror'] as const)('after a %s', (how) => {
     expect(await world.deadLetters(fresh)).toEqual(['d']);
     expect(await world.finish(fresh.jobs.retryDeadLetters('all'))).toBe(1);
     expect(await world.work(fresh)).toEqual(['d']);
+  });
+
+  it("the queue's topics have no retention of their own, which would delete its jobs", async () => {
+    const { world, old, fresh, add } = await start();
+    await add(old, 'waiting');
+    await world.move(how, old, fresh);
+    const topics = await world.finish(readTopics(fresh.cluster, (name) => name.endsWith('jobs')));
+    expect(topics.map(({ name, configs }) => [name, configs['retention.ms']])).toEqual([
+      ['dlq.jobs', undefined],
+      ['jobs', undefined],
+    ]);
   });
 
   it('finished jobs do not run again, even behind an unfinished one', async () => {
