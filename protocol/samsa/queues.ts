@@ -1,6 +1,7 @@
 /** What distinguishes a queue from a plain share group, for brokers and clients alike. */
 
 export const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
+export const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
 
 /**
  * The group configs of a new queue. Kafka's defaults would skip messages sent before the first worker starts, and
@@ -17,7 +18,7 @@ export function hasQueueConfigs(own: { has(key: string): boolean }): boolean {
 }
 
 /**
- * The size up to which a job fits its dead-letter and retry topics, even if its own topic has a lower limit. That limit
+ * The size up to which a job fits its dead-letter and retry topics uncompressed, even if its own topic has a lower limit. That limit
  * applies to compressed batches, so it does not bound the size of a job.
  */
 export const LARGE_JOB_BYTES = 16 * 1024 ** 2;

@@ -13,7 +13,7 @@ import {
   SOURCE_HEADER,
   TIMESTAMP_HEADER,
 } from '../../../protocol/samsa/dead-letters.ts';
-import { JOB_HEADROOM_BYTES, LARGE_JOB_BYTES } from '../../../protocol/samsa/queues.ts';
+import { COPY_DEAD_LETTERS, JOB_HEADROOM_BYTES, LARGE_JOB_BYTES } from '../../../protocol/samsa/queues.ts';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -57,8 +57,11 @@ const ALSO_TRANSIENT: readonly ErrorName[] = [
  */
 const MAX_LETTERS = 200;
 const MAX_BYTES = 1024 * 1024;
-/** The memory that is reserved for copying one job of a queue, until a larger one is found. */
-const USUAL_JOB_BYTES = 1024 ** 2 + JOB_HEADROOM_BYTES;
+/**
+ * The memory that is reserved for copying one job of a queue: the first size, until a larger job is found. With the last,
+ * the write has all the memory for dead letters to itself.
+ */
+const JOB_SIZES = [1024 ** 2 + JOB_HEADROOM_BYTES, LARGE_JOB_BYTES, 2 ** 31];
 const MIN_COMPRESSED_BYTES = 1024;
 /** How long `writePart` may run before it releases its memory to other share partitions. */
 const MAX_PART_MS = 250;
@@ -114,7 +117,7 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
     offset: 0,
     readsFrom: 0,
     written: dead.isResumed ? undefined : new IntegerSet(),
-    hasLargeJob: false,
+    tooLargeCount: 0,
   };
 
   // Retries wait outside `attempt`, so that they hold no memory.
@@ -130,10 +133,9 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       if (isQueue) progress.written ??= await writtenLetters(dead, topic, ports);
 
       const maxBytes = ports.maxMessageBytes(topic);
-      const largestBytes = Math.max(LARGE_JOB_BYTES, isQueue ? partition.log.config.maxMessageBytes : 0);
-      const jobBytes = progress.hasLargeJob ? largestBytes : USUAL_JOB_BYTES;
-      const copyBytes = !copiesRecords ? 0 : isQueue ? jobBytes : Math.min(maxBytes, largestBytes);
-      const bytes = MAX_BYTES + copyBytes;
+      const largestBytes = isQueue ? JOB_SIZES[progress.tooLargeCount]! : LARGE_JOB_BYTES;
+      const copyBytes = isQueue ? largestBytes : Math.min(maxBytes, largestBytes);
+      const bytes = MAX_BYTES + (copiesRecords ? copyBytes : 0);
       // A record may fit once its headers are left out.
       const maxOriginalBytes = Math.min(bytes, largestBytes);
       const target = { ...deadLetters, maxBytes, maxOriginalBytes, needsCopies: isQueue && copiesRecords };
@@ -163,7 +165,7 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       const delayMs = RETRY_DELAYS_MS[failedReads++];
       const { localStartOffset } = partition.log;
       if (delayMs !== undefined) await sleep(clock, delayMs, signal);
-      // The remaining records of that storage tier are dead-lettered without key or value.
+      // The remaining records of that storage tier are dead-lettered without key or value. A queue's jobs wait instead.
       else progress.readsFrom = progress.offset < localStartOffset ? localStartOffset : END;
     }
   }
@@ -180,8 +182,8 @@ interface Progress {
   readsFrom: number;
   /** The offsets whose letters an interrupted write has stored. Undefined if they have to be looked up. */
   written: IntegerSet | undefined;
-  /** Whether a job was too large for `USUAL_JOB_BYTES`. */
-  hasLargeJob: boolean;
+  /** How many of the `JOB_SIZES` were too small for a job. */
+  tooLargeCount: number;
 }
 
 interface Letter {
@@ -251,14 +253,17 @@ async function writePart(
         const read = mustYield
           ? undefined
           : await readOriginals(dead.partition, offset, maxOriginalBytes, requester, ports);
+        if (needsCopies && !mustYield && read?.byOffset === undefined) {
+          await flush(offset);
+          if (read?.error?.error !== 'MESSAGE_TOO_LARGE' || progress.tooLargeCount === JOB_SIZES.length - 1) {
+            throw unreadableJob(dead, offset, read);
+          }
+          progress.tooLargeCount++;
+          return true;
+        }
         if (read === undefined) {
           await flush(offset);
           return mustYield;
-        }
-        if (read.isTooLarge && needsCopies && !progress.hasLargeJob) {
-          progress.hasLargeJob = true;
-          await flush(offset);
-          return true;
         }
         originals = read;
         readBytes += originals.bytes ?? 0;
@@ -273,12 +278,8 @@ async function writePart(
       const original = copiesRecords ? byOffset?.get(offset) : undefined;
       const bare = { timestamp: clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const candidates = lettersFor(bare, original, run.error);
-      const letter = candidates.find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
-      if (needsCopies && original !== undefined && letter !== candidates[0]) {
-        await flush(offset);
-        const fix = `Raise its max.message.bytes to ${bytesOf(candidates[0]!) + BATCH_HEADER_BYTES} or more.`;
-        throw new KafkaError('MESSAGE_TOO_LARGE', `a job does not fit the topic ${topic}. ${fix}`);
-      }
+      // A job that its own topic has accepted in compressed form may fit only once it is compressed again.
+      const letter = candidates.find((each) => needsCopies || bytesOf(each) <= maxRecordsBytes) ?? bare;
 
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
       if (isFull) await flush(offset);
@@ -292,6 +293,17 @@ async function writePart(
 
   await flush(END);
   return true;
+}
+
+/** @param read undefined after a storage error */
+function unreadableJob({ partition }: DeadRecords, offset: number, read: Originals | undefined): KafkaError {
+  const problem = `the job at offset ${offset} of ${partition.name} cannot be read`;
+  if (read === undefined) return new KafkaError('KAFKA_STORAGE_ERROR', `${problem}, because of a storage error`);
+  const fix = `To give it a letter without its content, set the group's ${COPY_DEAD_LETTERS}=false for a moment.`;
+  return new KafkaError(
+    'INVALID_RECORD',
+    `${problem}: ${read.error?.message.split(';')[0] ?? 'it is corrupt'}. ${fix}`,
+  );
 }
 
 /** Checks that the topic accepts dead-letter records, and creates it if the broker config allows. */
@@ -389,8 +401,8 @@ interface Originals {
   /** Their total size, uncompressed. */
   readonly bytes?: number;
   readonly compression?: CompressionType;
-  /** Whether the record could not be read because it exceeds a limit. */
-  readonly isTooLarge?: boolean;
+  /** Why the record could not be read, if its batch is intact. */
+  readonly error?: KafkaError;
 }
 
 function unknown(nextOffset: number): Originals {
@@ -402,8 +414,7 @@ function none(nextOffset: number): Originals {
 }
 
 /**
- * Reads the original records from the batch that contains `offset`. A record that cannot be read is dead-lettered
- * without its key and value. Resolves with undefined after a storage error, which may be temporary.
+ * Reads the original records from the batch that contains `offset`. Resolves with undefined after a storage error, which may be temporary.
  */
 async function readOriginals(
   partition: Partition,
@@ -453,7 +464,7 @@ async function readOriginals(
   } catch (error) {
     // A cancelled read does not mean that the record is unreadable.
     requester.signal.throwIfAborted();
-    if (error instanceof KafkaError) return { ...unknown(offset + 1), isTooLarge: error.error === 'MESSAGE_TOO_LARGE' };
+    if (error instanceof KafkaError) return { ...unknown(offset + 1), error };
     throw error;
   } finally {
     release();
@@ -495,6 +506,10 @@ async function send(
           .run(compressionJob, { batch: plain, compression }, { client: dead.group.client })
           .catch(() => plain);
   const batch = packed.length < plain.length ? bufferOf(packed) : plain;
+  if (batch.length > ports.maxMessageBytes(name)) {
+    const fix = `Raise its max.message.bytes to ${batch.length} or more.`;
+    throw new KafkaError('MESSAGE_TOO_LARGE', `a job does not fit the topic ${name}. ${fix}`);
+  }
 
   const counts = dead.group.deadLetters;
   const topic = ports.image().topicsByName.get(name);

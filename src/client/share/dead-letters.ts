@@ -3,6 +3,7 @@ import { AclOperation, AclPermission, PatternType, ResourceType } from '../../..
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { crc32c } from '../../../protocol/records/crc32c.ts';
 import { ERROR_HEADER, isDeadLetterHeader, TIMESTAMP_HEADER } from '../../../protocol/samsa/dead-letters.ts';
+import { LARGE_JOB_BYTES } from '../../../protocol/samsa/queues.ts';
 import { DESCRIBE_ACLS } from '../../../protocol/schema/29-describe-acls.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
@@ -12,7 +13,7 @@ import { shellCommand } from '../../common/text/wording.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
 import type { Position } from '../consume/fetch.ts';
 import { requestError } from '../errors.ts';
-import type { ConsumedMessage, Message } from '../messages.ts';
+import { type ConsumedMessage, type Message, messageBytes } from '../messages.ts';
 import { ensureTopic } from '../resources/topics.ts';
 import { isLedBySamsa } from '../samsa/scheduling.ts';
 import { TransactionalProducer } from '../transactions/transactional-producer.ts';
@@ -397,6 +398,8 @@ class Resolution {
         await transaction.send(
           retryTopicOf(log.queue),
           fresh.flatMap(({ offset }) => retries.get(offset) ?? []),
+          // Such a job has fitted the queue's topic only because it was compressed.
+          { compression: fresh.some((each) => messageBytes(each) > LARGE_JOB_BYTES) ? 'gzip' : 'none' },
         );
         return fresh;
       });
@@ -449,8 +452,8 @@ class Resolution {
 }
 
 /**
- * Recognizes further letters of the same job. A job that is delivered twice, for example because its worker died after
- * scheduling a retry, can fail twice.
+ * Recognizes further letters of the same job. A letter can be written twice if a write arrives late, and a job can
+ * fail twice if it was restored from a backup that was taken during its retry.
  */
 class FirstLetters {
   readonly #idByJob = new Map<string, string>();

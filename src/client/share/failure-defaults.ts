@@ -1,6 +1,8 @@
 /** Gives a queue a backoff and a dead-letter topic, unless its user has decided otherwise. */
+
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
+import { COPY_DEAD_LETTERS } from '../../../protocol/samsa/queues.ts';
 import { RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import type { Cluster } from '../cluster.ts';
@@ -11,7 +13,6 @@ import { boundsOf } from './dead-letter-log.ts';
 import {
   BACKOFF_MODE,
   CONFIG_OF,
-  COPY_DEAD_LETTERS,
   deadLetterPrefix,
   describeQueueConfigs,
   isQueue,

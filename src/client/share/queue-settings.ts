@@ -2,7 +2,12 @@
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { RESOLVED_TOPIC_SUFFIX, reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
-import { DEAD_LETTER_TOPIC, hasQueueConfigs, OF_NEW_QUEUES } from '../../../protocol/samsa/queues.ts';
+import {
+  COPY_DEAD_LETTERS,
+  DEAD_LETTER_TOPIC,
+  hasQueueConfigs,
+  OF_NEW_QUEUES,
+} from '../../../protocol/samsa/queues.ts';
 import { MAX_SCHEDULE_MS } from '../../../protocol/samsa/scheduling.ts';
 import { LIST_CONFIG_RESOURCES } from '../../../protocol/schema/74-list-config-resources.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -15,7 +20,6 @@ import { FIT_KEYS, fitExistingTopic, jobRetention } from './job-retention.ts';
 import { consumedTopics, isShareGroup } from './share-offsets.ts';
 
 export const BACKOFF_MODE = 'share.release.backoff.mode';
-export const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
 const DEAD_LETTERS_ALLOWED = 'errors.deadletterqueue.group.enable';
 const DEAD_LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
 /** Topic names have at most 249 characters, and the topic of resolved letters adds a suffix. */

@@ -9,7 +9,7 @@ import { type Committer, committerFields, type OffsetToCommit, topicsToCommit } 
 import type { Message } from '../messages.ts';
 import type { ProduceOutcome } from '../produce/delivery.ts';
 import type { IdempotentProducer, ProducerIdentity } from '../produce/idempotent-producer.ts';
-import { Producer } from '../produce/producer.ts';
+import { type ProduceOptions, Producer } from '../produce/producer.ts';
 
 /** The last TxnOffsetCommit version that identifies topics by name. */
 const TXN_OFFSET_COMMIT_VERSION = 5;
@@ -48,12 +48,16 @@ export class Transaction {
   }
 
   /** Appends messages to a topic, preserving order within each partition. Rejects if any message fails. */
-  send(topic: string, messages: readonly Message[]): Promise<ProduceOutcome[]> {
+  send(
+    topic: string,
+    messages: readonly Message[],
+    options?: Pick<ProduceOptions, 'compression'>,
+  ): Promise<ProduceOutcome[]> {
     return this.#inOrder(async () => {
       if (messages.length === 0) return [];
       const delivery = await this.#producer.prepare(topic, messages);
       this.#hasBegun = true;
-      const outcomes = await this.#producer.settle(delivery, this.#identity);
+      const outcomes = await this.#producer.settle(delivery, this.#identity, options);
       for (const { error } of outcomes) if (error !== null) throw error;
       return outcomes;
     });

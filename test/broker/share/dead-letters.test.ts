@@ -304,6 +304,16 @@ it('records that wait for their dead letters stop delivery at the window limit, 
     expect(await a.take()).toContain('100');
   }));
 
+function failReads() {
+  const original = Log.prototype.readNow;
+  const read = vi.spyOn(Log.prototype, 'readNow').mockImplementation(function (this: Log, from, limits) {
+    if (this.topicPartition.topic === 'jobs') throw new KafkaError('KAFKA_STORAGE_ERROR', 'planted');
+    return original.call(this, from, limits);
+  });
+  onTestFinished(() => read.mockRestore());
+  return read;
+}
+
 it.each([
   { failsMs: 5000, value: 'job' },
   { failsMs: 40_000, value: 'null' },
@@ -313,12 +323,7 @@ it.each([
     await scene.produce(1);
     const a = await scene.member();
     await a.take();
-    const original = Log.prototype.readNow;
-    const read = vi.spyOn(Log.prototype, 'readNow').mockImplementation(function (this: Log, from, limits) {
-      if (this.topicPartition.topic === 'jobs') throw new KafkaError('KAFKA_STORAGE_ERROR', 'planted');
-      return original.call(this, from, limits);
-    });
-    onTestFinished(() => read.mockRestore());
+    const read = failReads();
     await a.say([0, 0, REJECT]);
     await scene.world.sleep(failsMs);
     read.mockRestore();
@@ -326,6 +331,25 @@ it.each([
     expect((await scene.read(DLQ)).map((letter) => `${letter.value}`)).toEqual([value]);
   }),
 );
+
+it("a queue's job that is unreadable waits for a whole letter, and health reports it", () =>
+  Scene.of({ group: { ...Object.fromEntries(OF_NEW_QUEUES), ...COPYING } }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.produce(1);
+    const a = await scene.member();
+    await a.take();
+    const read = failReads();
+    await a.say([0, 0, REJECT]);
+    await scene.world.sleep(300_000);
+    const reports = await readReports(scene.client, 1, ['deadLetters']);
+    expect(reports?.deadLetters).toMatchObject([
+      { text: expect.stringContaining('offset 0 of jobs-0 cannot be read') },
+    ]);
+
+    read.mockRestore();
+    await scene.world.sleep(20_000);
+    expect((await scene.read(DLQ)).map((letter) => `${letter.value}`)).toEqual(['job']);
+  }));
 
 it('the broker creates the dead-letter topic if auto-creation is enabled', () =>
   Scene.of({ group: GROUP, broker: { 'errors.deadletterqueue.auto.create.topics.enable': 'true' } }, async (scene) => {

@@ -1,6 +1,8 @@
 /** Each failed job has one dead letter, which holds all of it, and a count says if it is not exact. */
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
+import { queue } from '../../../src/client/queue/index.ts';
 import { type EmbeddedBroker, Reject, startBroker } from '../../../src/index.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { callOn } from '../../services/http/support.ts';
@@ -58,6 +60,21 @@ test.each([
     expect(retried === value).toBe(true);
   },
 );
+
+test('a job that fits its topic only when it is compressed gets a whole letter, and can be retried', async () => {
+  const broker = await start();
+  const value = 'x'.repeat(17_000_000);
+  await broker.produce('jobs', { value }, { compression: 'gzip' });
+  const jobs = queue('jobs', { brokers: [broker.bootstrapServers] });
+  onTestFinished(() => jobs.close());
+  const worker = jobs.process(() => Promise.reject(new Reject('no')));
+  await once(worker, 'failed');
+  await worker.close();
+
+  expect((await broker.waitForRecords('dlq.jobs', 1)).map((letter) => letter.value?.length)).toEqual([value.length]);
+  expect(await jobs.retryDeadLetters('all')).toBe(1);
+  expect(await new Promise((resolve) => jobs.process((job) => resolve(job.text() === value)))).toBe(true);
+});
 
 test("the next worker raises the limits that a queue's topics have stored, if its own topic accepts more", async () => {
   const broker = await start();
