@@ -51,6 +51,9 @@ export const RETRY_HEADERS = {
   deliveries: 'samsa-retry-deliveries',
 } as const;
 
+/** The header with the ID under which a broker has scheduled a retry. It precedes the job's own headers. */
+export const RETRY_ID_HEADER = 'samsa-retry-id';
+
 export const RETRY_TOPIC_PREFIX = 'samsa.retry.';
 /**
  * The maximum number of characters of the queue name that are used in the retry topic's name. This leaves room for the

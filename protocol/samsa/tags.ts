@@ -22,6 +22,9 @@ export const TAGS = {
   // ShareAcknowledge
   errorMessage: 10_000,
   isUnused: 10_001,
+  retry: 10_002,
+  retryErrorCode: 10_000,
+  retryErrorMessage: 10_001,
   // DescribeShareGroupOffsets
   asksLeader: 10_000,
   asksStates: 10_001,

@@ -1,6 +1,6 @@
 import { TAGS } from '../samsa/tags.ts';
 import { shareNodeEndpoint } from './structs.ts';
-import { api, array, bool, int16, int32, int64, string, struct, uuid } from './table.ts';
+import { api, array, bool, bytes, int16, int32, int64, string, struct, uuid } from './table.ts';
 
 export const SHARE_ACKNOWLEDGE = api({
   name: 'ShareAcknowledge',
@@ -37,6 +37,11 @@ export const SHARE_ACKNOWLEDGE = api({
            * increase their delivery count.
            */
           isUnused: bool('0+', { tagged: '0+', tag: TAGS.isUnused, default: false, ignorable: true }),
+          /**
+           * Samsa extension. A batch with one delayed record for the group's retry topic. The broker schedules it in
+           * place of the one record that is released (ADR 0098).
+           */
+          retry: bytes('0+', { tagged: '0+', tag: TAGS.retry, nullable: '0+', default: null, ignorable: true }),
         }),
       }),
     }),
@@ -55,6 +60,18 @@ export const SHARE_ACKNOWLEDGE = api({
         currentLeader: struct('0+', {
           leaderId: int32('0+'),
           leaderEpoch: int32('0+'),
+        }),
+        /**
+         * Samsa extension. Why a record was released without its `retry`. The message is empty if there was no error,
+         * and null if the request had no retries or the broker does not know that field.
+         */
+        retryErrorCode: int16('0+', { tagged: '0+', tag: TAGS.retryErrorCode, ignorable: true }),
+        retryErrorMessage: string('0+', {
+          tagged: '0+',
+          tag: TAGS.retryErrorMessage,
+          nullable: '0+',
+          default: null,
+          ignorable: true,
         }),
       }),
     }),

@@ -97,7 +97,7 @@ export const simulations = {
     short: '--seeds 500',
   },
   jobs: {
-    does: 'queue() and the HTTP routes through weeks, restarts, missing ACLs and replaced topics',
+    does: 'queue() and the HTTP routes through weeks, restarts, restores, missing ACLs and replaced topics',
     seeds: 1000,
     short: '--seeds 20',
   },

@@ -250,6 +250,8 @@ const fetchers = [
   'client/share/backlog.ts',
   'client/share/pending-retries.ts',
   'client/share/share-consumer.ts',
+  // It keeps nothing of what it reads.
+  'broker/peers/queues/retry-scheduler.ts',
   // Their callers charge what they keep (`services/http/messages/message-memory.ts`).
   'client/consume/time-order.ts',
   'services/http/consume/open-reader.ts',

@@ -24,7 +24,14 @@ export const shareAcknowledge = handler({
     const responses = byTopicId(
       results.map((each) => [
         each.topicId,
-        { partitionIndex: each.partition, ...errorFields(each.error, each, broker) },
+        {
+          partitionIndex: each.partition,
+          ...errorFields(each.error, each, broker),
+          ...(each.retryError !== undefined && {
+            retryErrorCode: each.retryError?.errorCode ?? 0,
+            retryErrorMessage: each.retryError?.message ?? '',
+          }),
+        },
       ]),
     );
     const moved = responses.flatMap(({ partitions }) => partitions.filter(({ currentLeader }) => currentLeader));

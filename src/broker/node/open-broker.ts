@@ -148,7 +148,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   const fetchMemory = new FetchMemory(config.samsaFetchMaxInFlightBytes);
   const shared = { replicas, topics, fetchMemory, brokerClient: peers.brokerClient, parked: waiters.parked };
   const queueSources = { replicas, image, persister: coordinating.persister, withClient: peers.withClient };
-  const shares = openShares(ports, { ...shared, ...queueSources });
+  const shares = openShares(ports, { ...shared, ...queueSources, schedulerClient: coordinating.schedulerClient });
   const { repair, scrub, losses } = openScrub(ports, { ...shared, logs: storage.logs, image }, running);
   const tier = await openTier(ports, { ...shared, metadata, channel, repair }, makeTier);
   if (tier !== null) running.add('tiered storage', () => tier.close());

@@ -6,11 +6,13 @@ import { excerptsBy } from '../../common/records/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import { brokerProducer } from '../peers/broker-producer.ts';
+import { RetryScheduler } from '../peers/queues/retry-scheduler.ts';
 import type { JobSources } from '../peers/queues/unfinished-jobs.ts';
 import { findWrittenLetters } from '../peers/queues/written-letters.ts';
 import type { TopicCreation } from '../peers/topic-creation.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { SchedulerClient } from '../scheduler/scheduler-client.ts';
 import { deadLetterFindings } from '../share/dead-letter-findings.ts';
 import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts';
 import { SharePartitions } from '../share/share-partitions.ts';
@@ -24,6 +26,7 @@ interface Dependencies extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'pers
   readonly replicas: ReplicaManager;
   readonly brokerClient: BrokerClient;
   readonly topics: TopicCreation;
+  readonly schedulerClient: SchedulerClient;
   readonly withClient: JobSources['withClient'];
 }
 
@@ -67,6 +70,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
       random,
       persister,
       writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
+      retries: new RetryScheduler({ ...neighbours, clock, logConfig: (topic) => view.logConfig(topic) }),
       warn,
       stats,
       memberGrace: ports.memberGrace,

@@ -84,7 +84,7 @@ export class ScheduleOperation {
   /** Returns the next records. The response is the ID of the batch's first message; the others have consecutive IDs. */
   step(situation: Situation): Decision<SchedulerRecord, number> {
     const { state, nowMs, heldMs } = situation;
-    const { topicId, partition, owner, transactionalId } = this.#request;
+    const { topicId, partition, owner, transactionalId, retries } = this.#request;
     const { count } = this.#batch;
     if (
       transactionalId !== null &&
@@ -116,9 +116,10 @@ export class ScheduleOperation {
 
       // A large message gets its own batch, or each of the small ones before it would have to read it too.
       if (batchBytes > 0 && sizeOf(payload) > BATCH_BYTES) endBatch();
+      const at = this.#storedCount++;
       decided.push({
         kind: 'message',
-        key: { id: result + this.#storedCount++ },
+        key: { id: retries?.ids[at] ?? result + at },
         value: { topicId, partition, dueMs, owner, ...payload },
         startsBatch: batchBytes === 0,
         heldDueMs: isDelay ? dueMs - heldMs : undefined,

@@ -33,3 +33,8 @@ export function newIds(random: Pick<Random, 'bytes'>, index: MessageIndex, count
 export function idOfCopy({ topicId, partition }: TargetKey, originalId: number): number {
   return idFrom(createHash('sha256').update(`${topicId}:${partition}:${originalId}`).digest());
 }
+
+/** The ID of a job's retry. It follows from the job's position, so that a new leader can look for the retry. */
+export function idOfRetry(position: string): number {
+  return idFrom(createHash('sha256').update(position).digest());
+}

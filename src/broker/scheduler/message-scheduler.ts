@@ -169,6 +169,11 @@ export class MessageScheduler implements Coordinator {
       firstShard.checkCurrent();
 
       const { state } = shard;
+      if (request.retries !== null) {
+        this.#checkLeaderEpoch(request.retries);
+        const [id = 0] = request.retries.ids;
+        if (request.batch === null) return { records: [], response: state.index.get(id) === undefined ? 0 : id };
+      }
       if (transactionalId !== null) {
         state.checkToken(request);
         const token = state.join(request, random);
@@ -210,6 +215,14 @@ export class MessageScheduler implements Coordinator {
       ? this.#afterBacklog(partition, async () => (isLarge ? this.#inSteps(scheduling, write) : [write()]))
       : write());
     return { result, refusal: this.#refusal(request, false) };
+  }
+
+  /** Once a partition's new leader has looked for a retry, its predecessor must not store that retry any more. */
+  #checkLeaderEpoch({ topicId, partition, leaderEpoch }: NonNullable<SchedulerRequest['retries']>): void {
+    const current = this.#options.image().topicsById.get(topicId)?.partitions.get(partition)?.leaderEpoch ?? -1;
+    if (current === leaderEpoch) return;
+    const error = current < leaderEpoch ? 'COORDINATOR_LOAD_IN_PROGRESS' : 'FENCED_LEADER_EPOCH';
+    throw new KafkaError(error, `the partition of these jobs has leader epoch ${current}, not ${leaderEpoch}`);
   }
 
   /**

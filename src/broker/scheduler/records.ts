@@ -13,7 +13,17 @@ import {
   schedulerSchema,
   targetFields,
 } from '../../../protocol/samsa/scheduler-log.ts';
-import { array, bool, bytes, type Decoded, int16, int32, int64, string } from '../../../protocol/schema/table.ts';
+import {
+  array,
+  bool,
+  bytes,
+  type Decoded,
+  int16,
+  int32,
+  int64,
+  string,
+  struct,
+} from '../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { bodyOf, withPrefix } from '../coordinator/runtime/record-bytes.ts';
 import type { RecordSerde } from '../coordinator/runtime/shard.ts';
@@ -224,6 +234,15 @@ const requestSchema = schedulerSchema('SchedulerRequest', {
   mayCancelAny: bool('0', { tagged: '0+', tag: 2, default: false }),
   /** The token of the only transaction in which `batch` may be stored, or −1. See `SchedulerState.join`. */
   transactionToken: int64('0', { tagged: '0+', tag: 3, default: -1 }),
+  /**
+   * For the retries of a queue: the partition of the failed jobs, its leader epoch, and the ID for each record of
+   * `batch`. Without a batch, the response is the first ID if that message is stored, and otherwise 0.
+   */
+  retries: struct(
+    '0',
+    { ...targetFields, leaderEpoch: int32('0'), ids: array('0', 'int64') },
+    { tagged: '0+', tag: 4, nullable: '0', default: null },
+  ),
 });
 
 /**

@@ -35,7 +35,7 @@ export interface SchedulerClientOptions {
   ) => Promise<Awaited<ReturnType<typeof produce>>[number]>;
 }
 
-type TargetPartition = Pick<Partition, 'name' | 'topicId' | 'topicPartition'>;
+export type TargetPartition = Pick<Partition, 'name' | 'topicId' | 'topicPartition'>;
 
 /** Both can throw to abort a request. */
 interface Hooks {
@@ -92,6 +92,11 @@ export class SchedulerClient {
   /** Counts the target's messages. The query waits in `owner`'s queue. */
   async count(target: TargetPartition, owner: string): Promise<number> {
     return this.#exists ? this.#query(owner, target, {}) : 0;
+  }
+
+  /** Whether the retry with the request's ID is waiting in the scheduler. */
+  async hasRetry(target: TargetPartition, request: Pick<SchedulerRequest, 'retries'>): Promise<boolean> {
+    return this.#exists && (await this.#query('', target, request)) === request.retries?.ids[0];
   }
 
   /**

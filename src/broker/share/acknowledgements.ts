@@ -9,6 +9,7 @@ export interface AcknowledgementBatch extends OffsetRange {
   readonly acknowledgeTypes: readonly number[];
   readonly errorMessage?: string | null;
   readonly isUnused?: boolean;
+  readonly retry?: Buffer | null;
 }
 
 export interface Acknowledgement extends OffsetRange {
@@ -17,6 +18,8 @@ export interface Acknowledgement extends OffsetRange {
   readonly error?: Buffer | undefined;
   /** True for a RELEASE acknowledgement if the consumer never passed the records to its message handler (ADR 0053). */
   readonly isUnused?: boolean;
+  /** For the release of one record, its copy for the retry topic (ADR 0098). */
+  readonly retry?: Buffer | null;
 }
 
 /**
@@ -29,7 +32,14 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
   const ranges: Acknowledgement[] = [];
   let previousOffset = -1;
   for (const batch of batches) {
-    const { firstOffset, lastOffset, acknowledgeTypes: types, errorMessage = null, isUnused = false } = batch;
+    const {
+      firstOffset,
+      lastOffset,
+      acknowledgeTypes: types,
+      errorMessage = null,
+      isUnused = false,
+      retry = null,
+    } = batch;
     const error = errorMessage === null ? undefined : Buffer.from(errorMessage.slice(0, MAX_ERROR_LENGTH));
 
     const fault = faultOf(batch, previousOffset, mayRenew);
@@ -56,7 +66,7 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
       });
       start = at;
     }
-    ranges.push({ firstOffset: firstOffset + start, lastOffset, type: types[start]!, error, isUnused });
+    ranges.push({ firstOffset: firstOffset + start, lastOffset, type: types[start]!, error, isUnused, retry });
     previousOffset = lastOffset;
   }
 
@@ -64,7 +74,7 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
 }
 
 function faultOf(
-  { firstOffset, lastOffset, acknowledgeTypes: types }: AcknowledgementBatch,
+  { firstOffset, lastOffset, acknowledgeTypes: types, isUnused, retry }: AcknowledgementBatch,
   previousOffset: number,
   mayRenew: boolean,
 ): string | undefined {
@@ -72,6 +82,9 @@ function faultOf(
   if (firstOffset < previousOffset) return 'overlaps or precedes the previous batch';
   if (types.length !== 1 && types.length !== lastOffset - firstOffset + 1) {
     return `has ${types.length} acknowledge types; expected one, or one per offset`;
+  }
+  if (retry && (firstOffset < lastOffset || types[0] !== AcknowledgeType.RELEASE || isUnused)) {
+    return 'has a retry, but does not release one failed record';
   }
   const highest = mayRenew ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
   const unknown = types.find((type) => type < 0 || type > highest);

@@ -7,7 +7,7 @@ import { type StateBatch, UNINITIALIZED } from '../coordinator/share/persister.t
 import { combineBatches } from '../coordinator/share/state-batches.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { SharePartitions } from './share-partitions.ts';
-import { isComplete, NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
+import { isComplete, isMoving, NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
 
 const { AVAILABLE, ACQUIRED, ARCHIVING } = RecordState;
 const MAX_LISTED = 20;
@@ -16,7 +16,8 @@ const MAX_STATES = 10_000;
 
 /**
  * Builds the `startOffset`, `deliveries` and `states` fields of DescribeShareGroupOffsets. Uses the persisted state if the group
- * has no sessions, and resumes the dead letters that it finds there. Rejects if the share coordinator returns an error.
+ * has no sessions, and resumes the moves to the retry or dead-letter topic that it finds there. Rejects if the share
+ * coordinator returns an error.
  * @param partition must be led by this broker
  * @param client the `poolClient` that asks
  */
@@ -33,8 +34,14 @@ export async function deliveriesIn(
   const windowOf = isLoaded ? () => share.window : await readStored(shares, groupId, partition);
   const found = await timeBudget.call(client, () => describe(windowOf(), withStates, clock.monotonic()));
   const isArchiving = found.deliveries.isArchiving || share?.isStoringArchived === true;
-  // A copy of the queue delivers these records again, so it must not get their letters too.
-  if (isArchiving && !withStates) shares.resumeDeadLetters(groupId, client, partition);
+  if (isArchiving) shares.resumeMoves(groupId, client, partition);
+  // A copy of the queue would deliver these records again, although it also has their retries or letters.
+  if (withStates && (isLoaded ? share.isResuming : isArchiving)) {
+    throw new KafkaError(
+      'COORDINATOR_LOAD_IN_PROGRESS',
+      `queue ${groupId} is still moving failed jobs of ${partition.name}`,
+    );
+  }
 
   const deadLetterProblem = share?.deadLetterProblem ?? null;
   return {
@@ -46,7 +53,7 @@ export async function deliveriesIn(
 function describe({ runs, startOffset }: Pick<Window, 'runs' | 'startOffset'>, withStates: boolean, nowMs: number) {
   const held = new Map<string, number>();
   for (const run of runs) {
-    if (run.deliveryState === ACQUIRED) held.set(run.memberId, (held.get(run.memberId) ?? 0) + sizeOf(run));
+    if (run.memberId !== '') held.set(run.memberId, (held.get(run.memberId) ?? 0) + sizeOf(run));
   }
   const failed = runs.filter(hasFailed).sort((a, b) => b.deliveryCount - a.deliveryCount);
   const mostDelivered = failed.slice(0, MAX_LISTED).flatMap((run) =>
@@ -60,7 +67,7 @@ function describe({ runs, startOffset }: Pick<Window, 'runs' | 'startOffset'>, w
   const deliveries = {
     holders: [...held].map(([memberId, count]) => ({ memberId, count })),
     completed: runs.reduce((sum, run) => sum + (isComplete(run.deliveryState) ? sizeOf(run) : 0), 0),
-    isArchiving: runs.some(({ deliveryState }) => deliveryState === ARCHIVING),
+    isArchiving: runs.some((run) => run.deliveryState === ARCHIVING || isMoving(run)),
     retrying: failed.reduce((sum, run) => sum + sizeOf(run), 0),
     delayed: failed.filter(isDelayed).reduce((sum, run) => sum + sizeOf(run), 0),
     mostDelivered: mostDelivered.slice(0, MAX_LISTED),

@@ -1,6 +1,7 @@
 import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
+import { exponentialBackoff, retry } from '../../common/async/retry.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { redeliveryDelayMs } from '../config/share-group-config.ts';
@@ -10,8 +11,18 @@ import type { PartitionRead } from '../replication/partition-read.ts';
 import type { Acknowledgement } from './acknowledgements.ts';
 import { type Acquisition, acquire, type Demand, foundBatches } from './acquisition.ts';
 import { firstOffsetOf, type NextRead, ReadPlanner } from './read-planner.ts';
-import type { ShareGroup, SharePorts } from './share-ports.ts';
-import { inState, isComplete, NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
+import type { Retry, RetrySource, ShareGroup, SharePorts } from './share-ports.ts';
+import {
+  inState,
+  isComplete,
+  isMoving,
+  NEVER,
+  type OffsetRange,
+  RecordState,
+  type Run,
+  sizeOf,
+  Window,
+} from './window.ts';
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
 /**
@@ -22,6 +33,8 @@ const MIN_ATTEMPTS_FOR_PREFETCH = 3;
 /** The count is stored as an int32, which the gaps behind an unfinished record can exceed. */
 const MAX_COMPLETE_COUNT = 2 ** 31 - 1;
 const HELD_LOCK_CHECK_MS = 100;
+/** More records than members can hold at once. Only a forged state has this many on their way to the retry topic. */
+const MAX_MOVING = 20_000;
 
 /** Share coordinator errors that invalidate the in-memory state, mapped to the errors that clients receive. */
 const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
@@ -33,7 +46,7 @@ const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
 };
 
 /**
- * The leader's state for a partition that one share group consumes. Locks exist only in memory. All other record state
+ * The leader's state for a partition that one share group consumes. Members' locks exist only in memory. All other record state
  * changes are persisted by the share coordinator, and an acknowledgement takes effect only once persisted (ADR 0052).
  */
 export class SharePartition {
@@ -70,11 +83,15 @@ export class SharePartition {
   #writes = 0;
   /** Cancels the search for the start offset. */
   #searching: AbortController | undefined;
+  /** Cancels the moves to the retry topic. */
+  #moving: AbortController | undefined;
+  /** The number of moves to the retry or dead-letter topic that were interrupted, and are being finished. */
+  #resumptions = 0;
   /** Set while dead-letter records are being written. */
   #archiving: AbortController | undefined;
   /** Whether the loaded state has records that wait for dead letters, and writing these has yet to start. */
   #hasLoadedDead = false;
-  /** The number of pending writes that archive records whose dead letters are written. */
+  /** The number of pending writes that complete records whose retries or dead letters are written. */
   #archiveWrites = 0;
   #failure: KafkaError | undefined;
   #timer: Timer | undefined;
@@ -105,9 +122,14 @@ export class SharePartition {
     return this.#isLoading || this.#isReading;
   }
 
-  /** Whether the persisted state has yet to note that some dead letters are written. */
+  /** Whether the persisted state has yet to note that some retries or dead letters are written. */
   get isStoringArchived(): boolean {
     return this.#archiveWrites > 0;
+  }
+
+  /** Whether a job may be both here and in the retry or dead-letter topic, because a fault has interrupted its move. */
+  get isResuming(): boolean {
+    return this.#resumptions > 0 && this.deadLetterProblem === undefined;
   }
 
   /** A read-only view of the in-flight records, used for metrics. */
@@ -168,6 +190,7 @@ export class SharePartition {
     this.#heldTimer?.cancel();
     this.#archiving?.abort(failure);
     this.#searching?.abort(failure);
+    this.#moving?.abort(failure);
     this.#onClosed();
     this.#wake();
   }
@@ -193,6 +216,8 @@ export class SharePartition {
       this.#hasLoadedDead = stateBatches.some(({ deliveryState }) => deliveryState === ARCHIVING);
       this.#stateEpoch = stateEpoch;
       this.#storedStartOffset = startOffset;
+      const moving = this.#window.runs.filter(isMoving);
+      if (moving.length > 0) void this.#resumeMove(moving);
     });
     // Persist the start offset. Otherwise, the next leader would apply the `latest` reset strategy again and skip the
     // records produced in the meantime.
@@ -299,11 +324,16 @@ export class SharePartition {
 
   /**
    * Applies the acknowledgements atomically and resolves when they are persisted. Offsets before the window are
-   * ignored.
+   * ignored. If a record is released without the retry that came with it, resolves with the reason.
+   * @param ownerOf see `SharePorts.retries`
    * @throws INVALID_RECORD_STATE if the member does not hold a record, COORDINATOR_NOT_AVAILABLE (the member keeps its
    * records), INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER
    */
-  async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<void> {
+  async acknowledge(
+    memberId: string,
+    acknowledgements: readonly Acknowledgement[],
+    ownerOf = (): string => '',
+  ): Promise<KafkaError | undefined> {
     if (this.#failure !== undefined) throw this.#failure;
     const window = this.#window;
     const { startOffset } = window;
@@ -322,7 +352,7 @@ export class SharePartition {
       if (failure !== undefined) throw failure;
       for (const each of acknowledgements) this.#ports.stats.acknowledged[each.type]! += sizeOf(each);
     };
-    if (ending.length === 0 && !reliesOnStart) return finish();
+    if (ending.length === 0 && !reliesOnStart) return void finish();
     // The share partition must stay open until the outcome is applied, which may start dead-lettering.
     this.#writes++;
     const failure = await this.#write(ending).then(() => undefined, toKafkaError);
@@ -330,6 +360,13 @@ export class SharePartition {
       this.#writes--;
       finish(failure);
     });
+
+    const moving = ending.filter(({ nextState }) => nextState === ACQUIRED);
+    if (moving.length === 0 || window !== this.#window) return undefined;
+    const retries = acknowledgements.flatMap(({ firstOffset: offset, retry: batch }) =>
+      batch && offset >= startOffset ? { offset, batch } : [],
+    );
+    return this.#move(moving, retries, ownerOf);
   }
 
   /** Extends the locks of renewed records, and marks all other acknowledged records with their next state. */
@@ -346,7 +383,7 @@ export class SharePartition {
 
     const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
     const failing = failingWithError();
-    const edit = (run: Run, { type, error, isUnused }: Acknowledgement): Run => {
+    const edit = (run: Run, { type, error, isUnused, retry }: Acknowledgement): Run => {
       if (run.memberId !== memberId || run.nextState !== undefined) {
         const why = 'its lock has expired, or it was already acknowledged';
         throw new KafkaError(
@@ -362,6 +399,8 @@ export class SharePartition {
           // The member never processed these records, so undo their acquisition. No write is needed, because
           // acquisitions are not persisted.
           if (isUnused) return { ...inState(run, AVAILABLE), deliveryCount: run.deliveryCount - 1 };
+          // The stored state makes a later leader look for the retry, instead of delivering the record again.
+          if (retry) return { ...failing(run, this.#stateAfterFailure(run), error), nextState: ACQUIRED };
           return failing(run, this.#stateAfterFailure(run), error);
         case AcknowledgeType.REJECT:
           return { ...failing(run, this.#archiveState(), error), isRejected: true };
@@ -420,7 +459,7 @@ export class SharePartition {
   #holdLocks(nowMs: number): void {
     let isAnyHeld = false;
     this.#window.changeAll((run) => {
-      if (run.deliveryState !== ACQUIRED || (run.dueMs > nowMs && run.dueMs !== NEVER)) return run;
+      if (run.memberId === '' || (run.dueMs > nowMs && run.dueMs !== NEVER)) return run;
       const isHeld = run.isHeld?.() === true;
       isAnyHeld ||= isHeld;
       return { ...run, dueMs: isHeld ? NEVER : nowMs };
@@ -464,8 +503,10 @@ export class SharePartition {
   async #archive(runs: readonly Run[], archiving: AbortController): Promise<void> {
     const { group, partition } = this;
     const window = this.#window;
+    const isResumed = this.#hasLoadedDead;
     this.#archiving = archiving;
-    const records = { group, partition, runs, stateEpoch: this.#stateEpoch!, isResumed: this.#hasLoadedDead };
+    if (isResumed) this.#resumptions++;
+    const records = { group, partition, runs, stateEpoch: this.#stateEpoch!, isResumed };
     this.#hasLoadedDead = false;
     try {
       // A lock that ends without an acknowledgement is stored in the background. If the letter overtook that write, a
@@ -484,12 +525,67 @@ export class SharePartition {
     }
     this.#withinBudget(() => {
       this.#archiving = undefined;
+      if (isResumed) this.#resumptions--;
       if (window === this.#window) {
         const archived = window.change(runs, (run) => ({ ...inState(run, ARCHIVED), error: undefined }));
         this.#archiveWrites++;
         this.#writeLater(archived, () => this.#archiveWrites--);
       }
       this.#changed();
+    });
+  }
+
+  // Retries
+
+  get #retrySource(): RetrySource {
+    const { groupId: queue, topicId, partition } = this.#key;
+    this.#moving ??= new AbortController();
+    const { signal } = this.#moving;
+    if (this.#failure !== undefined) this.#moving.abort(this.#failure);
+    return { queue, topicId, partition, stateEpoch: this.#stateEpoch!, leaderEpoch: this.#leaderEpoch, signal };
+  }
+
+  /** Replaces records by their retries. It no longer depends on the member, so the member's death cannot repeat a job. */
+  async #move(runs: readonly Run[], retries: readonly Retry[], ownerOf: () => string): Promise<KafkaError | undefined> {
+    const window = this.#window;
+    const { offsets, problem } = await this.#ports.retries.schedule(this.#retrySource, retries, ownerOf);
+    if (offsets !== undefined) await this.#endMove(window, runs, offsets);
+    else if (window === this.#window) void this.#resumeMove(runs);
+    return problem;
+  }
+
+  /** Finishes a move whose outcome is unknown. The records wait for as long as it stays unknown. */
+  async #resumeMove(runs: readonly Run[]): Promise<void> {
+    const { clock, retries } = this.#ports;
+    const window = this.#window;
+    const offsets = offsetsIn(runs).take(MAX_MOVING).toArray();
+    const find = () => retries.find(this.#retrySource, offsets);
+    const backoffMs = (_: unknown, count: number) => exponentialBackoff(50, 2000, count);
+
+    this.#resumptions++;
+    // This fails only if the share partition is closed. The next load then continues.
+    const found = await retry(clock, find, backoffMs, this.#retrySource.signal).catch(() => undefined);
+    if (found !== undefined) await this.#endMove(window, runs, found);
+    this.#resumptions--;
+  }
+
+  /** Completes the records at the `stored` offsets, and releases the others. */
+  #endMove(window: Window, runs: readonly Run[], stored: readonly number[]): Promise<void> {
+    return this.#ports.timeBudget.call(this.group.owner, () => {
+      if (window !== this.#window || this.#failure !== undefined) return undefined;
+      const delayed = this.#delays();
+      const ranges = stored.map((offset) => ({ firstOffset: offset, lastOffset: offset }));
+      const moved = window.change(ranges, (run) => inState(run, ACKNOWLEDGED));
+      const released = window.change(runs, (run) =>
+        isMoving(run) ? delayed(inState(run, this.#stateAfterFailure(run))) : run,
+      );
+
+      // If this write is lost, the next leader comes to the same result.
+      const changed = [...moved, ...released].sort((a, b) => a.firstOffset - b.firstOffset);
+      this.#archiveWrites++;
+      const written = new Promise<void>((resolve) => this.#writeLater(changed, resolve));
+      this.#changed();
+      return written.then(() => void this.#archiveWrites--);
     });
   }
 
@@ -557,6 +653,7 @@ export class SharePartition {
 
   #closeIfIdle(): void {
     if (this.#isWanted || this.#writes > 0 || this.#archiving !== undefined || this.#window.nextDueMs < NEVER) return;
+    if (this.#window.runs.some(isMoving)) return;
     this.close(new KafkaError('NOT_LEADER_OR_FOLLOWER', `share group ${this.group.id} has no session on this broker`));
   }
 
@@ -581,6 +678,12 @@ export class SharePartition {
       this.#ports.parked.checkAndComplete(this.waitKey);
     }
     this.#wakeUps = 0;
+  }
+}
+
+function* offsetsIn(ranges: readonly OffsetRange[]): Generator<number> {
+  for (const { firstOffset, lastOffset } of ranges) {
+    for (let offset = firstOffset; offset <= lastOffset; offset++) yield offset;
   }
 }
 

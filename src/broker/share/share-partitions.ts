@@ -77,8 +77,8 @@ export class SharePartitions {
     return share;
   }
 
-  /** Continues an interrupted write of dead letters, although no session fetches from the partition (ADR 0152). */
-  resumeDeadLetters(groupId: string, client: string, partition: Partition): void {
+  /** Continues an interrupted write of retries or dead letters, although no session fetches from the partition (ADR 0152). */
+  resumeMoves(groupId: string, client: string, partition: Partition): void {
     if (this.#stopped !== undefined || !partition.isLeader || this.find(groupId, partition) !== undefined) return;
     this.#create(groupId, client, partition).load();
   }

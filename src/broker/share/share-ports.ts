@@ -1,5 +1,6 @@
 /** The broker services that share partitions depend on, and the statistics that share partitions collect. */
 
+import type { KafkaError } from '../../../protocol/errors.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { MemberGrace } from '../../common/platform/member-grace.ts';
@@ -26,12 +27,45 @@ export interface DeadRecords {
   readonly onProblem: (problem: string | undefined) => void;
 }
 
+/** A worker's copy of the record at `offset`, as a batch for the retry topic. */
+export interface Retry {
+  readonly offset: number;
+  readonly batch: Buffer;
+}
+
+/** The share partition whose records move to the retry topic. */
+export interface RetrySource {
+  readonly queue: string;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly stateEpoch: number;
+  readonly leaderEpoch: number;
+  /** Aborted when this broker stops serving the share partition. */
+  readonly signal: AbortSignal;
+}
+
+export interface ScheduledRetries {
+  /** The offsets whose retries are stored. Undefined if the outcome is unknown. */
+  readonly offsets: readonly number[] | undefined;
+  /** Why the others were refused. */
+  readonly problem: KafkaError | undefined;
+}
+
 export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
   readonly random: Pick<Random, 'float'>;
   readonly persister: Pick<Persister, 'read' | 'write' | 'readSummary'>;
   /** Resolves when the records are in the group's dead-letter topic, or it no longer has one. Rejects if it is aborted. */
   readonly writeDeadLetters: (dead: DeadRecords) => Promise<void>;
+  readonly retries: {
+    /**
+     * Stores retries in the scheduler. Never rejects.
+     * @param ownerOf returns the owner who is charged for them, or throws if the worker may not write them
+     */
+    schedule(source: RetrySource, retries: readonly Retry[], ownerOf: () => string): Promise<ScheduledRetries>;
+    /** Resolves with those of the offsets whose retries have been stored. Rejects if that may be known later. */
+    find(source: RetrySource, offsets: readonly number[]): Promise<number[]>;
+  };
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
   readonly stats: ShareStats;

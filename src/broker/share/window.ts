@@ -20,7 +20,7 @@ export interface OffsetRange {
 }
 
 export interface Run extends StateBatch {
-  /** The ID of the member that holds the lock, or an empty string if the records are not acquired. */
+  /** The ID of the member that holds the lock, or an empty string if no member does. */
   readonly memberId: string;
   /** The monotonic time at which the lock or redelivery delay expires; `NEVER` if there is neither. */
   readonly dueMs: number;
@@ -52,6 +52,11 @@ export function isAcquirable({ deliveryState, dueMs }: Run): boolean {
 
 export function isComplete(state: number): boolean {
   return state === ACKNOWLEDGED || state === ARCHIVED;
+}
+
+/** Whether the leader itself holds the records, until it knows whether their retries are stored (ADR 0098). */
+export function isMoving({ deliveryState, memberId }: Run): boolean {
+  return deliveryState === ACQUIRED && memberId === '';
 }
 
 /** A copy of the run in the given state, with its lock cleared. */
@@ -97,8 +102,7 @@ export class Window {
     for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stored) {
       if (lastOffset < next) continue;
       if (firstOffset > next) runs.push(newRun({ firstOffset: next, lastOffset: firstOffset - 1 }, AVAILABLE, 0));
-      const state = deliveryState === ACQUIRED ? AVAILABLE : deliveryState;
-      runs.push(newRun({ firstOffset: Math.max(firstOffset, next), lastOffset }, state, deliveryCount));
+      runs.push(newRun({ firstOffset: Math.max(firstOffset, next), lastOffset }, deliveryState, deliveryCount));
       next = lastOffset + 1;
     }
     this.#adopt(runs);

@@ -16,6 +16,13 @@ const RENEWALS_PER_LOCK = 3;
 /** The outcome of a delivery: processed, released for redelivery, or permanently rejected. */
 export type Outcome = 'accept' | 'release' | 'reject';
 
+/** A release that asks the broker to replace the message by a delayed copy in the retry topic. */
+export interface Retry {
+  readonly batch: Buffer;
+  /** Called if the broker has released the message without the copy. */
+  readonly onRefused: (cause: KafkaError) => void;
+}
+
 export interface SettleOptions {
   /** Why the message failed. Samsa adds it to the dead letter; Apache Kafka ignores it. */
   readonly error?: string | undefined;
@@ -37,7 +44,7 @@ export interface LockOptions {
   readonly durationMs: number;
   readonly clock: Clock;
   /** Resolves when the leader has confirmed the acknowledgement. */
-  readonly send: (lock: Lock, type: Acknowledge, error?: string) => Promise<void>;
+  readonly send: (lock: Lock, type: Acknowledge, error?: string, retry?: Retry) => Promise<void>;
 }
 
 /**
@@ -51,8 +58,8 @@ export class Lock {
    * A hook that runs before the message is released. If it returns a promise, the outcome that the promise resolves
    * with is sent instead of the release. See `Retries`.
    */
-  beforeRelease: ((delayMs: number | undefined) => Promise<Outcome> | undefined) | undefined;
-  #releasing: Promise<Outcome> | undefined;
+  beforeRelease: ((delayMs: number | undefined) => Promise<Outcome | Retry> | undefined) | undefined;
+  #releasing: Promise<Outcome | Retry> | undefined;
   #settling: Promise<void> | undefined;
   #renewing: Promise<void> | undefined;
   readonly #clock: Clock;
@@ -94,12 +101,13 @@ export class Lock {
    * takes effect.
    */
   settle(outcome: Outcome, { error, delayMs }: SettleOptions = {}): Promise<void> {
-    const send = (type: Outcome): Promise<void> => this.#send(this, type, error);
+    const send = (how: Outcome | Retry): Promise<void> =>
+      typeof how === 'string' ? this.#send(this, how, error) : this.#send(this, 'release', error, how);
     // The lock has ended by the time the first outcome has settled, so a later one is then refused.
     if (this.#settling !== undefined) return this.#settling.catch(() => {}).then(() => send(outcome));
     if (outcome === 'release' && this.refusal === undefined) this.#releasing = this.beforeRelease?.(delayMs);
     if (this.#releasing === undefined) this.#settling = send(outcome);
-    // A quota can hold up a retry for longer than the lock lasts, and each redelivery would add another retry.
+    // Creating the retry topic can take longer than the lock lasts.
     else this.#settling = this.#releasing.finally(this.keepRenewing()).then(send);
     return this.#settling;
   }
@@ -142,7 +150,7 @@ export class Lock {
     };
   }
 
-  /** Invokes the listener once the message is no longer needed: the lock has ended, and no retry is being written. */
+  /** Invokes the listener once the message is no longer needed: the lock has ended, and no retry is being prepared. */
   onFree(listener: () => void): void {
     this.onEnd(() => {
       if (this.#releasing === undefined) listener();

@@ -1,12 +1,13 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { partitionKey } from '../../../protocol/topic-partition.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { LARGE_JOB_BYTES } from '../../../protocol/samsa/queues.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Cluster } from '../cluster.ts';
-import { Sender } from '../produce/sender.ts';
+import { messageBytes, toRecord } from '../messages.ts';
 import { describeConfigs } from '../resources/configs.ts';
-import type { Delivery, Lock, Outcome } from './lock.ts';
+import type { Delivery, Outcome, Retry } from './lock.ts';
 import { BACKOFF_MODE, CONFIG_OF, RETRY_POLICY_KEYS, type RetryPolicy, retryPolicyOf } from './queue-settings.ts';
 import {
   ensureRetryTopic,
@@ -19,8 +20,6 @@ import {
 
 /** How often a busy worker refreshes the queue's settings. */
 const REFRESH_MS = 5_000;
-/** Messages that go to other workers are never redelivered to this one, so only the newest releases are remembered. */
-const MAX_UNCONFIRMED = 1000;
 
 export interface RetriesOptions {
   readonly groupId: string;
@@ -31,25 +30,21 @@ export interface RetriesOptions {
 }
 
 /**
- * Implements retries that are delayed or that exceed the broker's limits. The worker schedules a copy of the message
- * for delivery to the queue's retry topic, and then accepts the original. If the original waited in its share partition
+ * Implements retries that are delayed or that exceed the broker's limits. The worker releases the message together
+ * with a copy, which the broker schedules for the queue's retry topic. If the original waited in its share partition
  * instead, it would hold up the messages behind it (ADR 0098).
  */
 export class Retries {
   readonly #cluster: Cluster;
   readonly #options: RetriesOptions;
-  readonly #sender: Sender;
   readonly #preparing = new Mutex();
   #policy: RetryPolicy = retryPolicyOf([]);
-  /** The outcomes of the releases whose locks were lost before the broker had confirmed them, by `placeOf`. */
-  readonly #unconfirmed = new Map<string, Promise<Outcome>>();
   #nextRefreshMs = 0;
   #hasTopic = false;
 
   constructor(cluster: Cluster, options: RetriesOptions) {
     this.#cluster = cluster;
     this.#options = options;
-    this.#sender = new Sender(cluster, { allowAutoTopicCreation: false });
   }
 
   /**
@@ -110,7 +105,6 @@ export class Retries {
   admit(fetched: Delivery): Delivery[] {
     // If the refresh fails, the last known settings stay in effect until the next one.
     if (this.#cluster.ports.clock.monotonic() >= this.#nextRefreshMs) this.#refresh().catch(() => {});
-    if (this.#unconfirmed.size > 0 && this.#finishRelease(fetched.lock)) return [];
     const { message, deliveries } = fromRetry(fetched.message);
     const { lock } = fetched;
     const delivery = { message, lock, deliveryCount: deliveries + fetched.deliveryCount };
@@ -121,59 +115,34 @@ export class Retries {
       return [];
     }
     lock.beforeRelease = (delayMs) =>
-      isManaged() || delayMs !== undefined ? this.#remember(lock, this.#release(delivery, delayMs)) : undefined;
+      isManaged() || delayMs !== undefined ? this.#release(delivery, delayMs) : undefined;
     return [delivery];
   }
 
-  #remember(lock: Lock, outcome: Promise<Outcome>): Promise<Outcome> {
-    lock.onEnd((lostBecause) => {
-      if (lostBecause === null) return;
-      this.#unconfirmed.set(placeOf(lock), outcome);
-      if (this.#unconfirmed.size > MAX_UNCONFIRMED) this.#unconfirmed.delete(this.#unconfirmed.keys().next().value!);
-    });
-    return outcome;
-  }
-
-  /**
-   * Accepts a redelivered message whose copy this worker has already written, as happens when a broker restarts between
-   * the two steps. Running it would give the job a second series of attempts. Returns whether it took the message.
-   */
-  #finishRelease(lock: Lock): boolean {
-    const earlier = this.#unconfirmed.get(placeOf(lock));
-    if (earlier === undefined) return false;
-    this.#unconfirmed.delete(placeOf(lock));
-    void this.#remember(lock, earlier)
-      .finally(lock.keepRenewing())
-      .then((outcome) => {
-        if (outcome === 'accept') return lock.settle(outcome);
-        lock.onEnd(() => this.#unconfirmed.delete(placeOf(lock)));
-        return lock.releaseUnused();
-      })
-      // If the acknowledgement fails, the message comes back here.
-      .catch(() => {});
-    return true;
-  }
-
-  async #release({ message, deliveryCount }: Delivery, wantedMs: number | undefined): Promise<Outcome> {
+  async #release({ message, deliveryCount }: Delivery, wantedMs: number | undefined): Promise<Outcome | Retry> {
     const { attempts, firstMs, maxMs } = this.#policy;
     if (deliveryCount >= attempts) return 'reject';
     const delayMs = wantedMs ?? (firstMs === 0 ? 0 : exponentialBackoff(firstMs, maxMs, deliveryCount - 1));
-    const { groupId, onTrouble } = this.#options;
-    const topic = retryTopicOf(groupId);
     try {
+      if (messageBytes(message) > LARGE_JOB_BYTES) throw new KafkaError('MESSAGE_TOO_LARGE', 'the job exceeds 16 MiB');
       if (!this.#hasTopic) await this.#preparing.run(() => this.#prepareTopic());
-      const copy = { ...toRetry(message, deliveryCount), delayMs: delayMs === 0 ? undefined : delayMs };
-      const [outcome] = await this.#sender.send(topic, [copy]);
-      if (outcome!.error !== null) throw outcome!.error;
-      return 'accept';
+      const copy = toRecord({ ...toRetry(message, deliveryCount), delayMs }, this.#cluster.ports.clock.now());
+      return { batch: buildBatch([copy]), onRefused: this.#refused };
     } catch (cause) {
-      this.#hasTopic = false;
-      const { error, message: why } = toKafkaError(cause);
-      const effect = 'the broker will redeliver the message instead, subject to its own limits';
-      onTrouble(new KafkaError(error, `cannot write a retry to ${topic}, so ${effect}: ${why}`, { cause }));
+      this.#refused(cause);
       return 'release';
     }
   }
+
+  readonly #refused = (cause: unknown): void => {
+    this.#hasTopic = false;
+    const { groupId, onTrouble } = this.#options;
+    const { error, message: why } = toKafkaError(cause);
+    const effect = 'the broker will redeliver the message instead, subject to its own limits';
+    onTrouble(
+      new KafkaError(error, `cannot write a retry to ${retryTopicOf(groupId)}, so ${effect}: ${why}`, { cause }),
+    );
+  };
 
   async #prepareTopic(): Promise<void> {
     if (this.#hasTopic) return;
@@ -185,8 +154,4 @@ export class Retries {
     this.#hasTopic = true;
     onTopic();
   }
-}
-
-function placeOf({ partition, offset }: Lock): string {
-  return `${partitionKey(partition)} ${offset}`;
 }

@@ -3,7 +3,12 @@ import { AclOperation } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { RETRY_HEADER_KEYS, retryOriginOf } from '../../../protocol/samsa/retry-origin.ts';
-import { isScheduleHeader, RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
+import {
+  isScheduleHeader,
+  RETRY_ID_HEADER,
+  RETRY_TOPIC_PREFIX,
+  retryTopicOf,
+} from '../../../protocol/samsa/scheduling.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
@@ -93,6 +98,6 @@ export function fromRetry(message: ConsumedMessage): { message: ConsumedMessage;
   const origin = message.topic.startsWith(RETRY_TOPIC_PREFIX) ? retryOriginOf(message.headers) : undefined;
   if (origin === undefined) return { message, deliveries: 0 };
   const { topic, partition, offset, timestamp, deliveries } = origin;
-  const headers = message.headers.slice(0, -RETRY_HEADER_KEYS.length);
+  const headers = message.headers.slice(0, -RETRY_HEADER_KEYS.length).filter(({ key }) => key !== RETRY_ID_HEADER);
   return { message: { ...message, topic, partition, offset, timestamp, headers }, deliveries };
 }

@@ -5,7 +5,7 @@ import {
   nextSessionEpoch,
   ShareAcquireMode,
 } from '../../../protocol/constants.ts';
-import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { errorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
 import { MAX_ERROR_LENGTH } from '../../../protocol/samsa/dead-letters.ts';
 import { SHARE_FETCH, shareFetchRequest, type shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
@@ -19,7 +19,7 @@ import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection/connection-pool.ts';
 import { errorOf, requestError, throwIfFailed } from '../errors.ts';
 import { recordsAt } from './acquired-records.ts';
-import { type Acknowledge, type Delivery, Lock } from './lock.ts';
+import { type Acknowledge, type Delivery, Lock, type Retry } from './lock.ts';
 
 /** The first ShareFetch version with a strict record limit (KIP-1206) and lock renewal (KIP-1222). */
 const OLDEST_VERSION = 2;
@@ -33,6 +33,8 @@ const MAX_BYTES = 1024 * 1024;
 const BUDGET_BYTES = 32 * 1024 * 1024;
 /** The limit in a broker process, which runs the sessions of many users. */
 const SHARED_BUDGET_BYTES = 4 * 1024 * 1024;
+/** The size of the retries in one request. A larger one is the only retry of its request. */
+const MAX_RETRY_BYTES = 512 * 1024;
 /** The backoff before retrying an acknowledgement that the leader could not persist. */
 const RETRY_MS = 100;
 
@@ -46,6 +48,7 @@ interface Acknowledgement {
   readonly type: Acknowledge;
   /** The error message to send with the acknowledgement, or null if processing did not fail. */
   readonly errorMessage: string | null;
+  readonly retry: Retry | undefined;
   /**
    * Whether this acknowledgement must be sent in a request that has no other acknowledgements for the same partition.
    */
@@ -60,6 +63,8 @@ type ByPartition = ReadonlyMap<string, Acknowledgement[]>;
 interface AcknowledgeResult {
   readonly errorCode: number;
   readonly errorMessage: string | null;
+  readonly retryErrorCode?: number;
+  readonly retryErrorMessage?: string | null;
 }
 
 /** The records of one partition that have been acquired but not yet extracted from their batches. */
@@ -385,10 +390,10 @@ export class ShareSession {
     return lock;
   }
 
-  readonly #send = (lock: Lock, type: Acknowledge, error = ''): Promise<void> =>
+  readonly #send = (lock: Lock, type: Acknowledge, error = '', retry?: Retry): Promise<void> =>
     new Promise((resolve, reject) => {
       const errorMessage = type === 'release' || type === 'reject' ? error.slice(0, MAX_ERROR_LENGTH) : null;
-      this.#enqueue({ lock, type, errorMessage, isAlone: false, resolve, reject });
+      this.#enqueue({ lock, type, errorMessage, retry, isAlone: false, resolve, reject });
     });
 
   #enqueue(acknowledgement: Acknowledgement): void {
@@ -406,10 +411,15 @@ export class ShareSession {
     if (this.#link?.isClosed === true) this.#end(new Error('the connection to the leader was closed'));
     const byPartition = new Map<string, Acknowledgement[]>();
     const taken = new Set<Lock>();
+    let retryBytes = 0;
     for (const each of this.#waiting.splice(0)) {
       const { refusal, partition } = each.lock;
       const others = byPartition.get(partitionKey(partition));
+      const bytes = each.retry?.batch.length ?? 0;
+      const isFull = bytes > 0 && retryBytes > 0 && retryBytes + bytes > MAX_RETRY_BYTES;
+      retryBytes += bytes;
       if (refusal !== undefined) each.reject(refusal);
+      else if (isFull) this.#waiting.push(each);
       else if (others === undefined) byPartition.set(partitionKey(partition), [each]);
       else if (taken.has(each.lock) || each.isAlone || others[0]!.isAlone) this.#waiting.push(each);
       else others.push(each);
@@ -456,6 +466,8 @@ export class ShareSession {
         mustPause = this.#refused(list, error) || mustPause;
         continue;
       }
+      const retry = list.find((each) => each.retry)?.retry;
+      if (retry !== undefined && result.retryErrorMessage !== '') retry.onRefused(retryErrorOf(result));
       for (const { lock, type, resolve, reject } of list) {
         if (type === 'renew') lock.extend(lockMs || lock.durationMs);
         else lock.confirm();
@@ -514,6 +526,11 @@ export class ShareSession {
   }
 }
 
+function retryErrorOf({ retryErrorCode = 0, retryErrorMessage }: AcknowledgeResult): KafkaError {
+  if (retryErrorMessage) return new KafkaError(errorName(retryErrorCode), retryErrorMessage);
+  return new KafkaError('UNSUPPORTED_VERSION', 'the partition leader is Apache Kafka, or an earlier build of Samsa');
+}
+
 /** The result of each partition in a response, keyed by `partitionKey`. */
 function resultsOf<P extends { readonly partitionIndex: number }>(
   responses: readonly { readonly topicId: string; readonly partitions: readonly P[] }[],
@@ -534,21 +551,22 @@ interface AcknowledgedRange {
   readonly acknowledgeTypes: [number];
   readonly errorMessage: string | null;
   readonly isUnused: boolean;
+  readonly retry: Buffer | null;
 }
 
 /**
  * Groups acknowledgements into ascending offset ranges. All offsets in a range have the same acknowledge type and error
- * message.
+ * message. An offset with a retry has a range of its own.
  */
 function rangesOf(list: readonly Acknowledgement[]) {
   const ranges: AcknowledgedRange[] = [];
-  for (const { lock, type, errorMessage } of list.toSorted((a, b) => a.lock.offset - b.lock.offset)) {
+  for (const { lock, type, errorMessage, retry } of list.toSorted((a, b) => a.lock.offset - b.lock.offset)) {
     const last = ranges.at(-1);
     const code = ACKNOWLEDGE_TYPES[type];
     const isUnused = type === 'unused';
     const isSame =
       last?.acknowledgeTypes[0] === code && last.errorMessage === errorMessage && last.isUnused === isUnused;
-    if (isSame && last.lastOffset === lock.offset - 1) {
+    if (isSame && retry === undefined && last.retry === null && last.lastOffset === lock.offset - 1) {
       last.lastOffset++;
     } else {
       ranges.push({
@@ -557,6 +575,7 @@ function rangesOf(list: readonly Acknowledgement[]) {
         acknowledgeTypes: [code],
         errorMessage,
         isUnused,
+        retry: retry?.batch ?? null,
       });
     }
   }

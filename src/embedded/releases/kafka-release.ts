@@ -163,12 +163,14 @@ function isSamsa(observed: ObservedRequest): boolean {
   return software === SOFTWARE_NAME || isLocal(observed.connection);
 }
 
-/** Kafka ignores the tagged fields with which a worker prefetches jobs, returns unused ones, and explains a failure. */
+/** Kafka ignores the tagged fields with which a worker prefetches jobs, returns unused ones, and explains or retries a failure. */
 function ignoreQueueTags(observed: ObservedRequest): void {
   if (observed.is(SHARE_FETCH)) observed.request.prefetchRecords = 0;
   if (!observed.is(SHARE_ACKNOWLEDGE)) return;
   for (const { acknowledgementBatches } of observed.request.topics.flatMap(({ partitions }) => partitions)) {
-    for (const batch of acknowledgementBatches) Object.assign(batch, { isUnused: false, errorMessage: null });
+    for (const batch of acknowledgementBatches) {
+      Object.assign(batch, { isUnused: false, errorMessage: null, retry: null });
+    }
   }
 }
 

@@ -84,11 +84,30 @@ test('a job that waits for a short retry does not hold up the jobs behind it', a
 test('retries of jobs that fail at the same time are scheduled together, rather than with one request each', async () => {
   const jobs = broker.queue('jobs', { retryDelayMs: HOUR_MS });
   await jobs.send(Array.from({ length: 50 }, () => ({ value: 'failing' })));
-  const produces = broker.faults.inject({ api: 'Produce', clientId: 'samsa-queue', delayMs: 0, optional: true });
+  const requests = broker.faults.inject({ api: 'ShareAcknowledge', delayMs: 0 });
   let failed = 0;
   const fail = (): Promise<void> => Promise.reject(new Error('the bank is down'));
   jobs.process(fail, { concurrency: 50 }).on('failed', () => failed++);
   await expect.poll(() => failed).toBe(50);
   expect(await jobs.counts()).toMatchObject({ delayed: 50 });
-  expect(produces.fired).toBeLessThan(10);
+  expect(requests.fired).toBeLessThan(10);
+});
+
+test('a retry that the broker refuses is redelivered with a warning, and does not affect the others', async () => {
+  const jobs = broker.queue<string>('jobs', { retryDelayMs: 0 });
+  await jobs.send(['refused', 'accepted'].map((value) => ({ value })));
+  const warnings: string[] = [];
+  const worker = jobs.process(
+    (job) => {
+      const delayMs = job.text() === 'refused' ? 10 ** 14 : HOUR_MS;
+      if (job.deliveryCount === 1) throw new Retry('later', { delayMs });
+    },
+    { concurrency: 2 },
+  );
+  worker.on('failed', () => {}).on('warning', ({ message }) => warnings.push(message));
+
+  const [message] = await once(worker, 'completed');
+  expect(message.text()).toBe('refused');
+  expect(warnings).toEqual([expect.stringMatching(/^cannot write a retry .*samsa.scheduler.max.delay.ms/)]);
+  await expect.poll(() => jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 1, dead: 0 });
 });

@@ -74,3 +74,23 @@ test('a worker with only Read serves a queue whose settings somebody else has ap
   worker.on('failed', () => {}).on('warning', () => {});
   expect(await broker.waitForRecords('dlq.jobs', 1)).toMatchObject([{ value: Buffer.from('"early"') }]);
 });
+
+test('the broker schedules no retry for a worker that may not write to the retry topic', async () => {
+  const broker = await start();
+  await allowOnly(broker, 'topic samsa.retry.jobs', ['create', 'read']);
+  const jobs = broker.queue('jobs', { retryDelayMs: 1 });
+  const worker = jobs.process(({ deliveryCount }) => (deliveryCount === 1 ? Promise.reject(new Error()) : undefined));
+  const events = [
+    once(worker, 'warning'),
+    once(
+      worker.on('failed', () => {}),
+      'completed',
+    ),
+  ];
+  await jobs.add('job');
+
+  const [warning] = await events[0]!;
+  expect(warning).toMatchObject({ error: 'TOPIC_AUTHORIZATION_FAILED', message: expect.stringContaining('a retry') });
+  await events[1];
+  expect(await broker.records('samsa.retry.jobs')).toEqual([]);
+});

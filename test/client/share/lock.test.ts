@@ -45,7 +45,7 @@ test('only the first outcome takes effect', async () => {
   expect(sent).toEqual(['accept']);
 });
 
-test('a lock does not expire while its retry is being written', async () => {
+test('a lock does not expire while its retry is being prepared', async () => {
   const { lock, clock, sent, finishRetry } = held();
   await clock.advance(LOCK_MS - 1000);
   const released = lock.settle('release');
@@ -56,7 +56,7 @@ test('a lock does not expire while its retry is being written', async () => {
   expect(sent.at(-1)).toBe('accept');
 });
 
-test('a message is charged while its retry is being written, even if its lock is lost', async () => {
+test('a message is charged while its retry is being prepared, even if its lock is lost', async () => {
   const { lock, clock, finishRetry } = held();
   const pool = messagePool(0);
   const content = { key: null, value: Buffer.alloc(100_000), headers: [] };

@@ -4,26 +4,18 @@ import { JobLedger } from './job-ledger.ts';
 
 const EMPTY = { waiting: 0, active: 0, delayed: 0, dead: 0 };
 
-function ledgerWithJob(forks: number) {
+function ledgerWithJob() {
   const ledger = new JobLedger();
   const value = ledger.add('succeeds later');
-  const job = Object.assign(ledger.delivered(value), { forks, mayBeMoving: true, wasRetried: true });
+  const job = Object.assign(ledger.delivered(value), { mayBeMoving: true, wasRetried: true });
   return { ledger, value, job };
 }
 
-test.each(['completed', 'discarded'] as const)('a fork excuses one more series after a job is %s', (state) => {
-  const { ledger, value, job } = ledgerWithJob(1);
-  ledger.settle(job, state);
-  ledger.settle(ledger.delivered(value), state);
+test.each(['completed', 'discarded'] as const)('no fault excuses a second series of a job that is %s', (state) => {
+  const { ledger, value, job } = ledgerWithJob();
+  job.state = state;
   expect(() => ledger.delivered(value)).toThrow(`runs although it is ${state}`);
-});
-
-test('a fork excuses nothing once the queue has been drained', () => {
-  const { ledger, value, job } = ledgerWithJob(1);
-  ledger.settle(job, 'completed');
-  ledger.checkDrained([]);
-  expect(() => ledger.delivered(value)).toThrow('runs although it is completed');
-  expect(() => ledger.check([{ id: '0:0', value }], { ...EMPTY, dead: 1 })).toThrow('is completed and a dead letter');
+  expect(() => ledger.check([{ id: '0:0', value }], { ...EMPTY, dead: 1 })).toThrow(`is ${state} and a dead letter`);
 });
 
 test('a fault does not excuse counting a rejected job as waiting and dead', () => {
@@ -35,7 +27,7 @@ test('a fault does not excuse counting a rejected job as waiting and dead', () =
 });
 
 test('a fault excuses counting twice only the jobs that it could have interrupted', () => {
-  const { ledger } = ledgerWithJob(0);
+  const { ledger } = ledgerWithJob();
   ledger.add('succeeds');
   ledger.check([], { ...EMPTY, waiting: 3 });
   expect(() => ledger.check([], { ...EMPTY, waiting: 4 })).toThrow('at most 3 unfinished jobs are counted as 4');

@@ -23,11 +23,6 @@ export interface Job {
   /** Whether a user has deleted a topic that may have held it. */
   mayBeDeleted: boolean;
   /**
-   * How many further series of attempts it may have: one for each time that a worker lost its lock while scheduling a
-   * retry. Each series ends once. They can end differently, but the job must not be listed twice.
-   */
-  forks: number;
-  /**
    * Whether a fault may have interrupted a move. A job that is retried or delayed may then be counted in both places
    * until a worker has drained the queue. A move to the dead-letter topic excuses no count.
    */
@@ -39,16 +34,11 @@ export interface Letter {
   readonly value: string;
 }
 
-/** How many series of attempts of the job may be waiting or have a letter. */
-function seriesOf(job: Job): number {
-  return (job.state === 'open' ? 1 : 0) + job.forks;
-}
-
 /** How many times the job may be counted as waiting, active or delayed. */
 function mostCounted(job: Job, isDead: boolean): number {
-  const unfinished = seriesOf(job) - (isDead ? 1 : 0);
+  const unfinished = job.state === 'open' && !isDead ? 1 : 0;
   const mayBeInBoth = job.mayBeMoving && (job.wasRetried || job.isDelayed);
-  return mayBeInBoth ? Math.max(2 * unfinished, unfinished + 1) : unfinished;
+  return unfinished + (mayBeInBoth ? 1 : 0);
 }
 
 export class JobLedger {
@@ -68,7 +58,7 @@ export class JobLedger {
     const name = `job${this.#jobs.size}`;
     const value = name.padEnd(bytes);
     const flags = { hasSucceeded: false, wasRetried: false, mayBeDeleted: false, mayBeMoving: false };
-    this.#jobs.set(name, { name, bytes: value.length, fate, isDelayed, state: 'open', forks: 0, ...flags });
+    this.#jobs.set(name, { name, bytes: value.length, fate, isDelayed, state: 'open', ...flags });
     return value;
   }
 
@@ -83,14 +73,8 @@ export class JobLedger {
 
   delivered(value: string): Job {
     const job = this.jobOf(value, 'a delivery');
-    if (seriesOf(job) === 0) throw new Violation(`${job.name} runs although it is ${job.state}`);
+    if (job.state !== 'open') throw new Violation(`${job.name} runs although it is ${job.state}`);
     return job;
-  }
-
-  /** Records that a series of attempts has been completed, or that its letter has been discarded or retried. */
-  settle(job: Job, state: Job['state']): void {
-    if (job.state !== 'open' && job.forks > 0) job.forks--;
-    job.state = state;
   }
 
   /** Call while no worker is running. */
@@ -116,8 +100,6 @@ export class JobLedger {
 
     for (const job of this.all) {
       if (job.state === 'open' && !dead.has(job)) job.state = job.hasSucceeded ? 'completed' : 'discarded';
-      // Every series has ended. All that can be left of a fork is a letter.
-      job.forks = job.state !== 'open' && dead.has(job) ? 1 : 0;
       Object.assign(job, { hasSucceeded: false, mayBeDeleted: false, mayBeMoving: false });
     }
   }
@@ -127,7 +109,7 @@ export class JobLedger {
     for (const { id, value } of letters) {
       const job = this.jobOf(value, `dead letter ${id}`);
       if (dead.has(job)) throw new Violation(`${job.name} is listed twice`);
-      if (seriesOf(job) === 0) throw new Violation(`${job.name} is ${job.state} and a dead letter`);
+      if (job.state !== 'open') throw new Violation(`${job.name} is ${job.state} and a dead letter`);
       dead.add(job);
     }
     return dead;

@@ -1,9 +1,11 @@
 /** Runs the simulation of queues. Use `npm run test:simulation -- jobs --seeds 1000` to check that many seeds. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { createAcls } from '../../../src/admin/acls.ts';
 import { reportedFindings } from '../../../src/admin/health/reported-findings.ts';
+import { RetryScheduler } from '../../../src/broker/peers/queues/retry-scheduler.ts';
 import { Reject } from '../../../src/client/queue/reject.ts';
+import { Retry } from '../../../src/client/queue/retry.ts';
 import { deleteTopics } from '../../../src/client/resources/topics.ts';
 import { prepareQueue } from '../../../src/client/share/queue-settings.ts';
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts';
@@ -11,11 +13,11 @@ import { shareOffsets } from '../../../src/client/share/share-offsets.ts';
 import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { plantedJobBugs } from './planted-bugs.ts';
-import { QUEUE, QueueWorld } from './queue-world.ts';
+import { DAY_MS, QUEUE, QueueWorld } from './queue-world.ts';
 import { runJobs } from './run-jobs.ts';
 
-/** These cover ACLs, HTTP, a plain broker and a cluster. */
-const SEEDS = [1, 2, 3, 10];
+/** These cover ACLs, HTTP, a plain broker, a restore and a cluster. */
+const SEEDS = [1, 2, 3, 4, 10];
 const PLANTED_SEEDS = 60;
 const DEAD_LETTERS = `dlq.${QUEUE}`;
 const EMPTY = { waiting: 0, active: 0, delayed: 0, dead: 0 };
@@ -249,4 +251,50 @@ describe('after a kill has interrupted the write of a letter', () => {
     await world.run(3000);
     expect(await world.finish(jobs.counts())).toEqual(EMPTY);
   });
+});
+
+/** Kills the leader of a failed job once its retry is stored, and before its share state says so. No worker is left. */
+async function interruptedRetry(brokers: number) {
+  const world = new QueueWorld(1, [1, 100]);
+  await world.open({ brokers });
+  const jobs = world.queueOf();
+  const worker = jobs.process(() => Promise.reject(new Retry('later', { delayMs: DAY_MS })));
+  await world.finish(
+    worker
+      .on('warning', () => {})
+      .on('lost', () => {})
+      .ready(),
+  );
+
+  const { schedule } = RetryScheduler.prototype;
+  const stored = Promise.withResolvers<void>();
+  const spy = vi.spyOn(RetryScheduler.prototype, 'schedule');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementationOnce(async function (this: RetryScheduler, ...args) {
+    await schedule.apply(this, args);
+    stored.resolve();
+    return new Promise(() => {});
+  });
+  await world.finish(Promise.all([jobs.send({ value: 'job' }), stored.promise]));
+  world.crash(world.nodes.find(({ broker }) => broker.replicas.find(QUEUE, 0)?.isLeader)!.machine, false);
+  await world.finish(jobs.close({ force: true }));
+  await world.untilWhole();
+  return world;
+}
+
+it.each([
+  { next: 'the retry is still scheduled', brokers: 3, days: 0, isRestored: false },
+  { next: 'the retry has been delivered weeks ago', brokers: 1, days: 20, isRestored: false },
+  { next: 'the cluster is restored', brokers: 1, days: 0, isRestored: true },
+])('a job runs once after a kill has interrupted its retry, if $next', async ({ brokers, days, isRestored }) => {
+  const world = await interruptedRetry(brokers);
+  await world.passDays(days);
+  if (isRestored) await world.rebuild();
+
+  const deliveries: number[] = [];
+  world.queueOf().process(({ deliveryCount }) => void deliveries.push(deliveryCount));
+  await world.run(3000);
+  await world.passDays(1);
+  await world.run(3000);
+  expect(deliveries).toEqual([2]);
 });

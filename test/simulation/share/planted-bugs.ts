@@ -1,6 +1,7 @@
 /** Bugs that can be deliberately injected into share partitions. The simulation must detect each of them. */
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
 import { QueueRetention } from '../../../src/broker/peers/queues/queue-retention.ts';
+import { RetryScheduler } from '../../../src/broker/peers/queues/retry-scheduler.ts';
 import { SharePartition } from '../../../src/broker/share/share-partition.ts';
 import { SharePartitions } from '../../../src/broker/share/share-partitions.ts';
 import { ACCEPT } from '../../support/share-member.ts';
@@ -75,7 +76,18 @@ export const plantedJobBugs = {
       ),
   },
 
-  // The ledger lets a job whose lock was lost end twice. That must not excuse one that ends nowhere.
+  'a new leader does not look for the retries of its predecessor': {
+    run: runJobs,
+    violation: /runs although it is completed|and a dead letter/,
+    plant: () => replace(RetryScheduler.prototype, 'find', () => async () => []),
+  },
+
+  'a new leader assumes that its predecessor has stored the retries': {
+    run: runJobs,
+    violation: /a job is lost/,
+    plant: () => replace(RetryScheduler.prototype, 'find', () => async (_source, offsets) => [...offsets]),
+  },
+
   'the end of a session completes its jobs': {
     run: runJobs,
     violation: /a job is lost/,

@@ -3,6 +3,8 @@ import { request } from 'node:http';
 import type { Socket } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { json } from 'node:stream/consumers';
+import { takeBackup } from '../../../src/admin/backup/backup.ts';
+import { restore } from '../../../src/admin/backup/restore.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { createFacade } from '../../../src/broker/node/create-facade.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -11,6 +13,7 @@ import { Queue } from '../../../src/client/queue/queue.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { ProcessClock } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { HttpServer } from '../../../src/services/http/server/http-server.ts';
+import { SimulatedStore } from '../../support/simulated-store.ts';
 import { BrokerCluster, CLIENT, type Node } from '../broker-cluster.ts';
 import { SECURE } from '../secure-settings.ts';
 
@@ -18,6 +21,8 @@ export const QUEUE = 'jobs';
 export const DAY_MS = 86_400_000;
 const RETENTION_CHECK_MS = 1000;
 const LONG_MS = 300_000;
+/** Simulated nodes have one-digit IDs. */
+const MAX_NODES = 9;
 /** Apart from these, which only save time, brokers have their defaults. */
 const SETTINGS = {
   'offsets.topic.num.partitions': '1',
@@ -30,13 +35,40 @@ const SETTINGS = {
 export class QueueWorld extends BrokerCluster {
   #ids: readonly number[] = [];
   #isSecure = false;
+  #settings: Readonly<Record<string, string>> = {};
   #skippedMs = 0;
   #http: { readonly node: Node; readonly server: HttpServer } | undefined;
 
   async open({ brokers = 1, isSecure = false, settings = {} }): Promise<void> {
-    this.#ids = Array.from({ length: brokers }, (_, at) => at + 1);
     this.#isSecure = isSecure;
-    await this.boot(this.#ids, this.#ids, { ...SETTINGS, ...(isSecure && SECURE), ...settings });
+    this.#settings = { ...SETTINGS, ...(isSecure && SECURE), ...settings };
+    await this.#bootCluster(brokers);
+  }
+
+  async #bootCluster(brokers: number): Promise<void> {
+    this.#ids = Array.from({ length: brokers }, (_, at) => this.machines.length + at + 1);
+    await this.boot(this.#ids, this.#ids, this.#settings);
+    this.skip(0);
+  }
+
+  get canRebuild(): boolean {
+    return this.machines.length + this.#ids.length <= MAX_NODES;
+  }
+
+  /** Backs the cluster up, destroys it, and restores the backup into a new one, which needs new clients. */
+  async rebuild(): Promise<void> {
+    const bucket = new SimulatedStore(this.random).connect(this.time);
+    const { signal } = new AbortController();
+    const old = this.clientOf();
+    await this.finish(takeBackup(old, bucket, { signal }));
+    old.close();
+    this.closeHttp();
+    for (const { machine } of this.nodes) machine.kill();
+
+    await this.#bootCluster(this.#ids.length);
+    const fresh = this.clientOf();
+    await this.finish(restore(fresh, bucket, { signal, allAcls: true }));
+    fresh.close();
   }
 
   override finish<T>(work: Promise<T>): Promise<T> {
@@ -45,7 +77,7 @@ export class QueueWorld extends BrokerCluster {
 
   /** @param user `node` may do everything, and `alice` what her ACLs allow */
   clientOf(user: 'node' | 'alice' = 'node'): Cluster {
-    const servers = this.machines.map(({ name }) => `${name}:9092`).join();
+    const servers = this.#ids.map((id) => `node${id}:9092`).join();
     const config = clientConfig(new Map([['bootstrap.servers', servers]]), () => '');
     const sasl = { mechanism: 'PLAIN', username: user, password: `${user}'s` } as const;
     const clock = new ProcessClock(this.time, () => this.#skippedMs);

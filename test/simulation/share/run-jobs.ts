@@ -1,11 +1,12 @@
 /**
  * Simulates the queue that users get, through `queue()` and the HTTP routes with default options: weeks without a
- * worker, restarts and kills, missing ACLs, topics that somebody else creates or deletes, jobs at the size limit, and an
- * operator who retries and discards. `JobLedger` has the rule.
+ * worker, restarts and kills, missing ACLs, topics that somebody else creates or deletes, large jobs, a broker-wide
+ * retention, and an operator who retries, discards, backs up and restores. `JobLedger` has the rule.
  */
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { createAcls } from '../../../src/admin/acls.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
+import { Producer } from '../../../src/client/produce/producer.ts';
 import type { Queue } from '../../../src/client/queue/queue.ts';
 import { Reject } from '../../../src/client/queue/reject.ts';
 import type { Worker } from '../../../src/client/queue/worker.ts';
@@ -21,8 +22,11 @@ const DEAD_LETTERS = `dlq.${QUEUE}`;
 const RETRIES = `samsa.retry.${QUEUE}`;
 /** With the overhead of its batch, this just fits the default `max.message.bytes`. */
 const LARGEST_JOB_BYTES = 1_048_500;
+/** Compressed, this fits the queue's topic. Uncompressed, it would fit none of the queue's topics. */
+const EXPANDING_JOB_BYTES = 17_000_000;
+/** The first is a line of the `server.properties` that Apache Kafka ships. */
+const RETENTIONS = [{ 'log.retention.hours': '168' }, {}, {}, {}, { 'log.retention.bytes': '1' }, {}, {}];
 const MAX_DELAY_DAYS = 20;
-const DEFAULT_ATTEMPTS = 5;
 const FATES: readonly Fate[] = [
   'succeeds',
   'succeeds',
@@ -56,9 +60,9 @@ class JobRun {
   readonly ledger = new JobLedger();
   readonly #world: QueueWorld;
   readonly #shape: Shape;
-  readonly #admin: Cluster;
+  #admin: Cluster;
   /** The queue of the producer and the operator. */
-  readonly #queue: Queue;
+  #queue: Queue;
   #letters: readonly Letter[] = [];
   #hasHadWorker = false;
   #hasDelayed = false;
@@ -118,6 +122,23 @@ class JobRun {
     await world.run(100);
   }
 
+  async addExpanding(): Promise<void> {
+    const value = this.ledger.add('is rejected', { bytes: EXPANDING_JOB_BYTES });
+    await this.#world.finish(new Producer(this.#admin, { compression: 'gzip' }).send(QUEUE, [{ value }]));
+    await this.drain();
+  }
+
+  async restore(): Promise<void> {
+    const world = this.#world;
+    if (!world.canRebuild) return;
+    await world.finish(this.#queue.close());
+    this.#admin.close();
+    await world.rebuild();
+    this.#admin = world.clientOf();
+    this.#queue = world.queueOf();
+    await world.run(1500);
+  }
+
   #outcomeOf(job: Job, deliveryCount: number): 'accept' | 'reject' | 'release' {
     if (job.fate === 'is rejected') return 'reject';
     if (job.fate === 'keeps failing' || (job.fate === 'succeeds later' && deliveryCount === 1)) {
@@ -132,8 +153,6 @@ class JobRun {
   async #startWorker(queue: Queue, onDelivery: () => void = () => {}): Promise<Worker | undefined> {
     const world = this.#world;
     const { ledger } = this;
-    /** The deliveries after which the worker schedules a retry. */
-    const retried = new WeakSet<object>();
     const handle: Parameters<Queue['process']>[0] = (message) => {
       let job: Job;
       try {
@@ -144,17 +163,17 @@ class JobRun {
       onDelivery();
       const outcome = this.#outcomeOf(job, message.deliveryCount);
       world.tell(`${job.name}, delivery ${message.deliveryCount}: ${outcome}`);
-      if (outcome === 'release' && message.deliveryCount < DEFAULT_ATTEMPTS) retried.add(message);
       if (outcome !== 'accept') throw outcome === 'reject' ? new Reject('never') : new Error('not now');
     };
 
     const worker = queue
       .process(handle, { concurrency: world.count(1, 4) })
-      .on('completed', (message) => ledger.settle(ledger.jobOf(message.text(), 'a delivery'), 'completed'))
+      .on('completed', (message) => {
+        ledger.jobOf(message.text(), 'a delivery').state = 'completed';
+      })
       .on('lost', (message) => {
         const job = ledger.jobOf(message.text(), 'a delivery');
         world.tell(`the lock on ${job.name} is lost`);
-        if (retried.has(message)) job.forks++;
         job.mayBeMoving = true;
       })
       .on('failed', () => {})
@@ -176,7 +195,7 @@ class JobRun {
     const world = this.#world;
     const queue = world.queueOf('alice');
     const dead = this.#letters.map(({ id, value }) => this.ledger.jobOf(value, `dead letter ${id}`));
-    const unfinished = this.ledger.all.filter((job) => job.forks > 0 || (job.state === 'open' && !dead.includes(job)));
+    const unfinished = this.ledger.all.filter((job) => job.state === 'open' && !dead.includes(job));
     const strike = (): void => {
       const node = world.pick(world.nodes);
       for (const job of unfinished) job.mayBeMoving = true;
@@ -216,7 +235,7 @@ class JobRun {
       if (results[0]!.error !== undefined) {
         throw new Violation(`acknowledging ${job.name} failed: ${results[0]!.error}`);
       }
-      if (outcome === 'accept') this.ledger.settle(job, 'completed');
+      if (outcome === 'accept') job.state = 'completed';
     }
     await world.closeHttpWorkers();
     await world.run(300);
@@ -241,8 +260,8 @@ class JobRun {
 
     for (const { id, value } of chosen) {
       const job = this.ledger.jobOf(value, `dead letter ${id}`);
-      this.ledger.settle(job, action === 'discard' ? 'discarded' : 'open');
-      if (action === 'retry') Object.assign(job, { fate: world.pick(FATES)!, wasRetried: true, hasSucceeded: false });
+      if (action === 'discard') job.state = 'discarded';
+      else Object.assign(job, { fate: world.pick(FATES)!, wasRetried: true, hasSucceeded: false });
     }
     await world.run(100);
   }
@@ -368,12 +387,22 @@ class JobRun {
   }
 }
 
+/** The first steps of a run, for the cases that few random histories reach. */
+function openingOf(seed: number): string[] {
+  // With ACLs, a retry has only the dead letter to go by.
+  if (seed % 12 === 9) return ['large', 'drain'];
+  // This takes seconds of CPU time, and HTTP cannot read such a job.
+  if (seed % 40 === 23) return ['expanding', 'weeks', 'retry'];
+  if (seed % 12 === 4) return ['add', 'restore', 'weeks'];
+  return ['add'];
+}
+
 /** Throws a `Violation` if the rule is broken. */
 export async function runJobs(seed: number): Promise<{ jobs: number; digest: number }> {
   const world = new QueueWorld(seed, [1, 1000]);
   const isSecure = seed % 4 === 1;
   const shape = { brokers: seed % 5 === 0 ? 3 : 1, isSecure, usesHttp: seed % 8 === 2 };
-  await world.open(shape);
+  await world.open({ ...shape, settings: RETENTIONS[seed % RETENTIONS.length]! });
   const run = new JobRun(world, shape);
 
   const addAndWork = async (fault: Parameters<JobRun['work']>[0]): Promise<void> => {
@@ -384,6 +413,8 @@ export async function runJobs(seed: number): Promise<{ jobs: number; digest: num
     add: [3, () => run.add('plain')],
     delay: [1, () => run.add('delayed')],
     large: [1, () => run.add('large')],
+    expanding: [0, () => run.addExpanding()],
+    restore: [2, () => run.restore()],
     work: [3, () => (shape.usesHttp ? run.workOverHttp() : run.work())],
     restart: [2, () => addAndWork('restart')],
     kill: [2, () => addAndWork('kill')],
@@ -397,8 +428,7 @@ export async function runJobs(seed: number): Promise<{ jobs: number; digest: num
   };
   const names = Object.entries(operations).flatMap(([name, [weight]]) => Array<string>(weight).fill(name));
 
-  // With ACLs, a retry has only the dead letter to go by, and few random histories get a large job that far.
-  const opening = seed % 12 === 9 ? ['large', 'drain'] : ['add'];
+  const opening = openingOf(seed);
   const history: string[] = [];
   try {
     await run.prepare();

@@ -2,13 +2,15 @@
 
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { retryTopicOf } from '../../../../protocol/samsa/scheduling.ts';
 import { type PartitionId, partitionKey, partitionName } from '../../../../protocol/topic-partition.ts';
 import { checkShareGroupId } from '../../coordinator/share/coordinator-key.ts';
 import { SHARE_VERSION } from '../../metadata/features.ts';
 import type { Partition } from '../../replication/partition.ts';
+import { ownerKey } from '../../scheduler/usage.ts';
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
 import { MAX_SESSION_PARTITIONS, type ShareMember } from '../../share/share-sessions.ts';
-import { checkTopicAccessById } from '../access/access.ts';
+import { checkTopicAccess, checkTopicAccessById } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import { poolClientOf, type RequestContext } from '../request-context.ts';
 import { leaderHint } from './leader-hint.ts';
@@ -36,6 +38,8 @@ export interface RequestedPartition extends PartitionId {
 /** The result of applying a request's acknowledgements to one partition. */
 export interface AcknowledgeResult extends PartitionId {
   readonly error: KafkaError | undefined;
+  /** Why a record was released without its retry, or null if none was. Absent if the request had no retries. */
+  readonly retryError?: KafkaError | null;
 }
 
 /** @throws UNSUPPORTED_VERSION if share groups are disabled, or INVALID_REQUEST for an invalid ID */
@@ -110,6 +114,12 @@ export async function acknowledgeAll(
   context: RequestContext,
   broker: BrokerContext,
 ): Promise<AcknowledgeResult[]> {
+  const ownerOfRetries = (): string => {
+    checkTopicAccess(broker, context, AclOperation.WRITE, retryTopicOf(groupId));
+    context.quota?.produced();
+    return ownerKey(poolClientOf(context));
+  };
+
   const acknowledge = async (each: RequestedPartition): Promise<AcknowledgeResult> => {
     const { topicId, partition: index, batches } = each;
     let partition: Partition | undefined;
@@ -127,7 +137,8 @@ export async function acknowledgeAll(
             `this leader has not delivered any records from ${partition.name}`,
           );
         }
-        await share.acknowledge(memberId, acknowledgements);
+        const retryError = (await share.acknowledge(memberId, acknowledgements, ownerOfRetries)) ?? null;
+        if (batches.some(({ retry }) => retry)) return { topicId, partition: index, error: undefined, retryError };
       }
 
       return { topicId, partition: index, error: undefined };

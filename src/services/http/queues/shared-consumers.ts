@@ -194,7 +194,7 @@ export class SharedConsumers {
 }
 
 /**
- * Returns the deliveries that fit in memory, and charges each until its lock has ended and any retry has been written.
+ * Returns the deliveries that fit in memory, and charges each until its lock has ended and any retry has been prepared.
  * The others are released without counting as an attempt.
  */
 export function holdLocked(deliveries: readonly Delivery[], memory: MessageMemory, bytesOf = sentBytes): Delivery[] {
