@@ -430,7 +430,7 @@ const features: Suites = {
     short: '--seeds 1 --classic-seeds 1 --kills 3 --no-waits',
   },
   queue: {
-    does: 'samsa-kafka/queue scenarios on Samsa and Apache Kafka, and the examples in docs/guides/developing/queues.md',
+    does: 'samsa-kafka/queue scenarios on Samsa and Apache Kafka, and the examples in the guide and the reference',
     tier: 'gate',
     files: ['features/queue/worker.test.ts', 'features/queue/docs.test.ts'],
   },

@@ -1,5 +1,5 @@
 /**
- * Runs each `js` and `sh` block of docs/guides/developing/queues.md, in order, in a project that has the package
+ * Runs each `js` and `sh` block of the guide and the reference for queues, in order, in a project that has the package
  * installed. If a `text` block follows, the program must print its lines. A program that keeps running after that gets
  * SIGTERM.
  */
@@ -20,9 +20,9 @@ beforeAll(() => {
   if (!existsSync('/usr/bin/jq')) aptInstall('jq');
 });
 
-const blocks = [
-  ...readFileSync(join(root, 'docs', 'guides', 'developing', 'queues.md'), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms),
-];
+const blocks = ['guides/developing/queues.md', 'reference/queues.md'].flatMap((page) => [
+  ...readFileSync(join(root, 'docs', page), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms),
+]);
 const project = temporaryDirectory('queue-docs');
 mkdirSync(join(project, 'node_modules'));
 symlinkSync(root, join(project, 'node_modules', 'samsa-kafka'));

@@ -239,8 +239,8 @@ test("handler failures are logged as a single warning if nothing listens for the
   expect(warnings).toEqual([expect.stringMatching(/^a handler failed; worker.on\('failed', …\).*no Error/)]);
 });
 
-test('docs/guides/developing/queues.md lists the config key and the actual default of each queue setting', async () => {
-  const text = readFileSync(new URL('../../../docs/guides/developing/queues.md', import.meta.url), 'utf8');
+test('docs/reference/queues.md lists the config key and the actual default of each queue setting', async () => {
+  const text = readFileSync(new URL('../../../docs/reference/queues.md', import.meta.url), 'utf8');
   const rows = [...text.matchAll(/^\| `(\w+)` \| `?([\w.<>]+)`? \| `([\w.]+)` \|/gm)];
   expect(Object.fromEntries(rows.map(([, setting, , config]) => [setting, config]))).toEqual(CONFIG_OF);
   await broker
