@@ -14,7 +14,7 @@ import { type Rise, riseOf } from './rising-lag.ts';
 import { SAMPLE_MS, ticksBetween } from './series.ts';
 import { TopicTraffic } from './topic-traffic.ts';
 
-/** Together, about 14 MB. Beyond them, groups without members are the first to have no history. */
+/** Together, they take about 25 MB. Beyond them, groups without members are the first to have no history. */
 const MAX_HISTORIES = 2000;
 const MAX_PARTITIONS = 20_000;
 /** While sampling is held up for longer, the rates are unknown. */

@@ -187,3 +187,24 @@ test('a reset to the end restarts the history instead of counting as progress', 
   const { history } = await get('/groups/g?history=true');
   expect(history.filter(({ lag, outPerSecond }: Record<string, number>) => lag || outPerSecond)).toEqual([]);
 });
+
+test('group describe --watch shows new commits until it is stopped', async () => {
+  const broker = await startBroker({ configs, topics: { t: 3 } });
+  onTestFinished(() => broker.close());
+  const { commit } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
+  await fill(broker);
+  await commit([0, 1, 2], 1);
+  const stop = new AbortController();
+  let shown = '';
+  const watching = cli(parseAddress(broker.bootstrapServers).port, ['group', 'describe', 'g', '--watch'], {
+    signal: stop.signal,
+    onOutput(text) {
+      shown = text;
+    },
+  });
+  await expect.poll(() => shown).toContain('lag 27');
+  await commit([0, 1, 2], 9);
+  await expect.poll(() => shown).toContain('lag 3');
+  stop.abort();
+  expect(await watching).toMatchObject({ code: 0 });
+});
