@@ -156,7 +156,8 @@ describe('log segment validation', () => {
     expect(log.damagedFrom).toBe(markerOffset);
     expect(log.logEndOffset).toBeGreaterThan(markerOffset + 1);
     await log.close();
-    const kept = join(directory, `${String(markerOffset).padStart(20, '0')}.log.salvage`);
+    const saved = readdirSync(directory).find((name) => name.endsWith('.spare.log.salvage'));
+    const kept = join(directory, saved!);
     const again = await dump([kept]);
     expect(again.stdout).toContain(`baseOffset: ${markerOffset} `);
     expect(again.stderr).toContain('No broker uses this file.');
