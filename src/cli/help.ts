@@ -5,12 +5,11 @@ import { type Command, Help } from 'commander';
 const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '': {
     'Everyday commands:': 'start topic produce consume tail group',
-    'Testing:': 'chaos',
-    'Queues and schemas:': 'queue cancel schema',
-    'Configuration and security:': 'config user acl',
-    'Cluster operations:': 'cluster backup restore mirror format',
-    'Troubleshooting:': 'doctor clients trace info dump-log wire',
+    'Schemas, configs and security:': 'schema config user acl',
+    'Operations and troubleshooting:': 'cluster doctor clients trace dump-log',
     'Shell and help:': 'completion help',
+    'Experimental commands:': 'chaos queue cancel backup restore mirror',
+    'Low-level tools:': 'info format wire',
   },
   cluster: {
     'Inspect the cluster:': 'describe quorum log-dirs',

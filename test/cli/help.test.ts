@@ -54,6 +54,17 @@ test('the help lists every command under a heading, with the everyday commands f
   expect(subcommandsIn(help).slice(0, 4)).toEqual(['start', 'topic', 'produce', 'consume']);
 });
 
+test('the experimental commands and the low-level tools come last', () => {
+  const last = ['chaos', 'queue', 'cancel', 'backup', 'restore', 'mirror', 'info', 'format', 'wire'];
+  expect(subcommandsIn(helpOf(program)).slice(-last.length)).toEqual(last);
+});
+
+test('samsa produce --help lists the CSV options under their own heading', () => {
+  const produce = program.commands.find((each) => each.name() === 'produce')!;
+  const [, section = ''] = /^CSV options:\n(.*?)\n\n/ms.exec(helpOf(produce)) ?? [];
+  expect(section.match(/(?<=^ {2})--\S+/gm)).toEqual(['--csv', '--header-line', '--null-text', '--time-zone']);
+});
+
 test('samsa start --help shows examples, even though samsa start does not load the code of the other commands', async () => {
   const { commands } = await createProgram(['start', '--help']);
   expect(commands.map((each) => each.name())).not.toContain('topic');

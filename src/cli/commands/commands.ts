@@ -502,10 +502,6 @@ function addProduceCommand(program: Command, run: Run): void {
     .description('send each line of standard input as a message; --json reads what consume --json or kcat -J prints')
     .argument('<topic>')
     .argument('[file...]', 'send each file as one message instead; - stands for all of standard input')
-    .option('--csv', 'read CSV with a header row, and send each row as a JSON object')
-    .option('--header-line <n>', 'with --csv, the line of the header row (default: detected)', integer)
-    .option('--null-text <text>', 'with --csv, the text of a cell that is null, such as NULL')
-    .option('--time-zone <zone>', 'with --csv and --schema, the zone of timestamps without one, such as UTC')
     .option('--key-field <name>', 'take the key from this CSV column, or this field of a JSON value')
     .option('-p, --partition <n>', 'the partition (default: chosen by key, or at random)', integer)
     .option('--same-partition', 'with --json, send each line to its "partition"')
@@ -531,7 +527,13 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
     .option('--schema <subject>', 'encode JSON values with a schema: SUBJECT, SUBJECT@VERSION or a schema ID')
     .option('--key-schema <subject>', 'encode JSON keys with a schema; takes the same values as --schema');
-  withPlainSchemaOptions(produce).action(run((actions) => actions.produce));
+  withPlainSchemaOptions(produce)
+    .optionsGroup('CSV options:')
+    .option('--csv', 'read CSV with a header row, and send each row as a JSON object')
+    .option('--header-line <n>', 'the line of the header row (default: detected)', integer)
+    .option('--null-text <text>', 'the text of a cell that is null, such as NULL')
+    .option('--time-zone <zone>', 'with --schema, the zone of timestamps without one, such as UTC')
+    .action(run((actions) => actions.produce));
 
   withChangeOptions(program.command('cancel'))
     .description('cancel delayed messages')
