@@ -8,8 +8,7 @@
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SEPARATOR } from './build/packages.mjs';
@@ -66,16 +65,7 @@ for (const name of positionals.length > 0 ? positionals : defaultParts) {
 writeSums();
 
 function buildPackage() {
-  const work = mkdtempSync(join(tmpdir(), 'samsa-package-'));
-  try {
-    npm(['pack', '--pack-destination', work], root);
-    // Pack it again without the scripts. They work only in a clone, and npm would warn users about `prepare`.
-    execFileSync('tar', ['-xzf', `samsa-kafka-${version}.tgz`], { cwd: work });
-    npm(['pkg', 'delete', 'scripts'], join(work, 'package'));
-    npm(['pack', '--pack-destination', out], join(work, 'package'));
-  } finally {
-    rmSync(work, { recursive: true, force: true });
-  }
+  npm(['pack', '--pack-destination', out], root);
   writeSbom(`samsa-kafka-${version}.tgz`, componentsOfPackage());
 }
 

@@ -14,7 +14,8 @@ const FOR_MAINTAINERS = /^## For maintainers$.*/ms;
 const CODE_OR_HEADING = /^ *(`{3,})[\s\S]*?^ *\1$|^#+ (.*)/gm;
 const INTRODUCTION = `# Samsa's manual
 
-These are the guides and references of Samsa ${manifest.version}. Paths such as \`deploy/chart\` refer to its repository, which also has the screenshots.
+These are the guides and references of Samsa ${manifest.version}. The package's \`deploy\` folder has the systemd unit, the Prometheus alerts and the Grafana dashboard.
+Other paths, such as that of the Helm chart, refer to Samsa's repository, which also has the screenshots.
 To find a page that a message names, search this file for its path.
 
 `;
@@ -89,7 +90,7 @@ function outsideLink({ text, fragment, isImage }, path, repository) {
       : `[${text}](${repository}/blob/${tag}/${path}${fragment})`;
   }
   if (isImage) return '';
-  if (['LICENSE', 'NOTICE'].includes(path)) return `[${text}](${path})`;
+  if (path === 'LICENSE' || manifest.files.includes(path)) return `[${text}](${path})`;
   return text.includes(path) ? text : `${text} (\`${path}\`)`;
 }
 

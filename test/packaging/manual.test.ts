@@ -1,5 +1,5 @@
 /** The docs that `npm pack` puts in the package. The `embedded` and `npm-versions` suites check the installed ones. */
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -10,13 +10,14 @@ import { deadLinks } from '../support/markdown-links.ts';
 
 const root = join(import.meta.dirname, '../..');
 const REPOSITORY = 'https://github.com/example/samsa';
+const DEPLOYMENT_FILES = ['deploy/chart/alerts.yaml', 'deploy/grafana/samsa.json', 'deploy/samsa.service'];
 
 test.for([undefined, REPOSITORY])('no link is dead if the address of the repository is %s', (repository) => {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-manual-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const docs = packageDocs(repository);
   for (const [path, text] of Object.entries(docs)) writeFileSync(join(directory, path), text);
-  for (const name of ['LICENSE', 'NOTICE']) copyFileSync(join(root, name), join(directory, name));
+  for (const name of ['LICENSE', 'NOTICE', ...DEPLOYMENT_FILES]) cpSync(join(root, name), join(directory, name));
 
   expect(deadLinks(directory, Object.keys(docs))).toEqual([]);
 });
@@ -29,6 +30,11 @@ test('links to the repository name files of the release, and the README has no o
   expect(paths).toContain('docs/guides/developing/console/messages.png');
   expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
   expect(docs['README.md']).not.toContain('MANUAL.md');
+});
+
+test.for(DEPLOYMENT_FILES)('the package has %s, and its manual links to it', (path) => {
+  expect(packageJson.files).toContain(path);
+  expect(packageDocs(undefined)['MANUAL.md']).toContain(`](${path})`);
 });
 
 test('an interrupted npm pack has not left its README behind', () => {

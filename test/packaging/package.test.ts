@@ -30,9 +30,9 @@ test('no production dependency has an install script', () => {
   expect(withScripts.map(([path]) => path)).toEqual([]);
 });
 
-// npm 12 blocks these scripts. `prepare` is needed only for an installation from git, and a tarball does not run it.
+// npm asks users to approve these scripts. It counts `prepare` among them if the package comes from a tarball or from git.
 test('the package has no install script', () => {
-  expect(Object.keys(packageJson.scripts).filter((name) => /^(pre|post)?install$/.test(name))).toEqual([]);
+  expect(Object.keys(packageJson.scripts).filter((name) => /^((pre|post)?install|prepare)$/.test(name))).toEqual([]);
 });
 
 test('the koffi binaries have the same version as the koffi package that the tests use', () => {

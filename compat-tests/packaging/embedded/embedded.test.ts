@@ -122,7 +122,7 @@ function pack() {
     'package-lock.json',
     'tsconfig.json',
   ];
-  for (const name of [...files, 'CONTRIBUTING.md', 'console', 'dist', 'docs', 'protocol', 'scripts', 'src']) {
+  for (const name of [...files, 'CONTRIBUTING.md', 'console', 'deploy', 'dist', 'docs', 'protocol', 'scripts', 'src']) {
     cpSync(join(root, name), join(clone, name), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'), 'junction');
@@ -133,7 +133,7 @@ function pack() {
   const paths = packed.files.map(({ path }) => path);
   const stray = paths.filter(
     (path) =>
-      !/^(dist\/.*\.(js|cjs|d\.c?ts)|dist\/console\/.*\.(html|gz)|dist\/THIRD-PARTY-LICENSES\.txt|dist\/init\.schema\.json|README\.md|MANUAL\.md|LICENSE|NOTICE|package\.json)$/.test(
+      !/^(dist\/.*\.(js|cjs|d\.c?ts)|dist\/console\/.*\.(html|gz)|dist\/THIRD-PARTY-LICENSES\.txt|dist\/init\.schema\.json|deploy\/(chart\/alerts\.yaml|grafana\/samsa\.json|samsa\.service)|README\.md|MANUAL\.md|LICENSE|NOTICE|package\.json)$/.test(
         path,
       ),
   );
