@@ -1,4 +1,4 @@
-/** Runs the recovery procedure from docs/guides/operating/cluster-recovery.md, using real directories and ports. */
+/** Runs the recovery procedure from docs/guides/operating/troubleshooting.md, using real directories and ports. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
@@ -9,8 +9,9 @@ import { Broker } from '../../src/broker/node/broker.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import { cli } from './commands/support.ts';
 
-const guide = readFileSync(new URL('../../docs/guides/operating/cluster-recovery.md', import.meta.url), 'utf8');
-const [dryRun, recover, startSurvivor, startSecond, startThird, replicate, check] = guide.match(/(?<=^ +)samsa .*$/gm)!;
+const guide = readFileSync(new URL('../../docs/guides/operating/troubleshooting.md', import.meta.url), 'utf8');
+const [steps] = /^## Recover from quorum loss$.*/ms.exec(guide)!;
+const [dryRun, recover, startSurvivor, startSecond, startThird, replicate, check] = steps.match(/(?<=^ +)samsa .*$/gm)!;
 
 it('after two of three nodes are lost, following the runbook restores the records, the group offsets and a replication factor of 3', async () => {
   const root = mkdtempSync(join(tmpdir(), 'samsa-test-'));

@@ -1,5 +1,5 @@
 /**
- * Backs the rules for kafkajs in docs/concepts/guarantees.md. Each failure, duplicate and loss comes from a bug in
+ * Backs the rules for kafkajs in docs/reference/client-bugs.md. Each failure, duplicate and loss comes from a bug in
  * kafkajs 2.2.4: if a later version fails such a test, drop the rule.
  */
 import { Kafka, logLevel, type Message, Partitioners, type ProducerConfig, type Sender } from 'kafkajs';

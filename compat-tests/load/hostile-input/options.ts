@@ -16,7 +16,7 @@ export const options = suiteOptions({
 
 /**
  * The threat model rules out stalls of several seconds, but not delays of a second or two
- * (docs/guides/security/security.md).
+ * (docs/reference/security.md).
  */
 export const waitLimitMs = 2000;
 /** How much one attack on a feature may add to the memory of a new broker: 500 MB. */

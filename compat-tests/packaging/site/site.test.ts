@@ -32,7 +32,7 @@ const WORKFLOW = {
 const SEARCHES = {
   'graceful shutdown': 'guides/operating/operations',
   'consumer lag': 'guides/operating/monitoring',
-  reassignment: 'guides/operating/cluster-changes',
+  reassignment: 'guides/operating/cluster',
   mTLS: 'guides/security/tls',
   'dead letter': 'guides/developing/queues',
   backup: 'guides/operating/backup',

@@ -31,7 +31,7 @@ ${table(
   ]),
 )}
 
-While \`default.replication.factor\` is unset, new topics get one replica per broker, up to three. See [Setting up a cluster](../guides/operating/cluster.md).
+While \`default.replication.factor\` is unset, new topics get one replica per broker, up to three. See [Running a cluster](../guides/operating/cluster.md).
 
 Internal topics also adapt to the cluster size. While the following keys are unset, Kafka's default is capped at the number of live brokers, and the topics
 gain replicas as brokers join:
