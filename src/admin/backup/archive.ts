@@ -73,6 +73,8 @@ export interface Backup extends ClusterState {
   readonly delayedMessages: number;
   /** Whether topics were selected, in which case the scheduler's log has no messages for the others. */
   readonly isSelection: boolean;
+  /** Whether the backup is a slice, which has only the newest records and is alone in its archive. */
+  readonly isSlice?: boolean;
   /** The cut offsets were read between this time and the time in the ID. */
   readonly cutAfterMs: number;
   /** One sentence for each other thing that the backup lacks, or that cannot be restored from it. */

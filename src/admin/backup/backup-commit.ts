@@ -16,6 +16,9 @@ export async function openArchive(archive: Archive, clusterId: string, warn: War
   }
   const last = ids.length === 0 ? undefined : await archive.readBackup(ids.at(-1)!).catch(damage);
   const previous = last instanceof DamagedObject ? undefined : last;
+  if (previous?.isSlice === true) {
+    throw new BackupError(`${store.name} holds a slice, which a backup cannot continue. Choose an empty location`);
+  }
   const owner = contents.clusterId ?? previous?.clusterId;
   if (owner === undefined && damagedIndex !== undefined) {
     throw new BackupError(`${damagedIndex.message}. Choose an empty location`);

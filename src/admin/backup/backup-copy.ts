@@ -21,7 +21,7 @@ import { offsetsUnlessDeleted } from './backup-snapshot.ts';
 import { copyLog, isCompacted } from './copy-log.ts';
 import { transferEach } from './transfer.ts';
 
-const SEGMENT_BYTES = 32 * 1024 ** 2;
+export const SEGMENT_BYTES = 32 * 1024 ** 2;
 const CHECKPOINT_INTERVAL_MS = 5000;
 
 /**

@@ -62,7 +62,7 @@ function chooseBackupTime({ cluster, summary, previousId }: Pass): number {
 }
 
 /** If the scheduler is unavailable, this only warns, so that the backup can proceed. */
-function countDelayedMessages(cluster: Cluster, topics: readonly string[], warn: Warn): Promise<number> {
+export function countDelayedMessages(cluster: Cluster, topics: readonly string[], warn: Warn): Promise<number> {
   return delayedMessageCount(cluster, topics).catch((failure: Error) => {
     warn(`delayed messages could not be counted: ${failure.message}`);
     return 0;
@@ -73,7 +73,7 @@ function countDelayedMessages(cluster: Cluster, topics: readonly string[], warn:
  * Chooses the offset ranges to copy. If a transaction has a marker below any partition's cut offset, the ranges include
  * that whole transaction. Topics that have been deleted are left out.
  */
-async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promise<Job[]> {
+export async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promise<Job[]> {
   // The scheduler's log is copied first, before compaction can remove messages that are delivered after the cut. The
   // groups' log follows, before it loses the commits that are replaced after the cut.
   const urgency = ({ name }: Topic) => [GROUP_METADATA_TOPIC, SCHEDULED_MESSAGES_TOPIC].indexOf(name);

@@ -128,7 +128,12 @@ async function takePass(
   };
 }
 
-async function beginPass(cluster: Cluster, store: Store, options: BackupOptions, summary: CopySummary): Promise<Pass> {
+export async function beginPass(
+  cluster: Cluster,
+  store: Store,
+  options: BackupOptions,
+  summary: CopySummary,
+): Promise<Pass> {
   const archive = new Archive(store);
   const clusterId = (await cluster.retrying(() => cluster.metadata([]))).clusterId ?? '';
   const { ids, previous } = await openArchive(archive, clusterId, summary.warn);
@@ -156,7 +161,11 @@ function reportDeletedOffsets(jobs: readonly Job[], { summary, startOffsets }: P
 }
 
 /** Records the topics that were exposed to compaction, and the partitions that a restore would refuse. */
-function recordUnrestorable(pass: Pass, exposed: ReadonlySet<string>, { refusals }: Passes): void {
+export function recordUnrestorable(
+  pass: Pass,
+  exposed: ReadonlySet<string>,
+  { refusals }: Pick<Passes, 'refusals'>,
+): void {
   if (exposed.size > 0) {
     recordOmission(
       pass,
@@ -169,7 +178,7 @@ function recordUnrestorable(pass: Pass, exposed: ReadonlySet<string>, { refusals
   if (refusal !== undefined) recordOmission(pass, `${someOf(refusals.keys())} cannot be restored: ${refusal}`);
 }
 
-function backupMetadata(
+export function backupMetadata(
   { clusterId, isSelection, omissions }: Pass,
   snapshot: Snapshot,
   truncated: readonly string[],
@@ -189,7 +198,11 @@ function backupMetadata(
 }
 
 /** Reports what the backup lacks, and returns the part of the result that a dry run also has. */
-function summarize({ summary, previousId, previous }: Pass, snapshot: Snapshot, { newOffsets }: Passes) {
+export function summarize(
+  { summary, previousId, previous }: Pass,
+  snapshot: Snapshot,
+  { newOffsets }: Pick<Passes, 'newOffsets'>,
+) {
   const { topics, state, pending } = snapshot;
 
   if (pending > 0 && !hasScheduler(topics)) {

@@ -25,8 +25,22 @@ export async function readClusterState(
   topics: ReadonlySet<string>,
   warn: Warn,
 ): Promise<ClusterState> {
-  const optional = <T>(what: string, read: () => Promise<T>) =>
-    unlessRefused(cluster, `${what} are not backed up`, warn, read);
+  const optional = optionalReader(cluster, warn);
+  return {
+    ...(await readGroups(cluster, topics, warn)),
+    acls: (await optional('ACLs', () => readAcls(cluster, { isPermissionRequired: true }))) ?? [],
+    quotas: (await optional('quotas', () => describeQuotas(cluster))) ?? [],
+    users: (await optional('user names', () => describeUsers(cluster)))?.map(({ name }) => name) ?? [],
+  };
+}
+
+function optionalReader(cluster: Cluster, warn: Warn) {
+  return <T>(what: string, read: () => Promise<T>) => unlessRefused(cluster, `${what} are not backed up`, warn, read);
+}
+
+/** Returns the offsets in these topics, and the configs of all groups. */
+export async function readGroups(cluster: Cluster, topics: ReadonlySet<string>, warn: Warn): Promise<Groups> {
+  const optional = optionalReader(cluster, warn);
   // Skip classic groups. They have no configs, and clusters that support only classic groups reject requests for group
   // configs.
   const groups = await listGroups(cluster);
@@ -37,12 +51,11 @@ export async function readClusterState(
     const configs = await optional(`the configs of group ${group}`, () => configsOfGroup(cluster, group));
     if (configs !== undefined && Object.keys(configs).length > 0) groupConfigs.push({ group, configs });
   }
-  return {
-    ...groupsThatFit({ offsets: await readGroupOffsets(cluster, topics, warn), groupConfigs }, MAX_GROUPS_BYTES, warn),
-    acls: (await optional('ACLs', () => readAcls(cluster, { isPermissionRequired: true }))) ?? [],
-    quotas: (await optional('quotas', () => describeQuotas(cluster))) ?? [],
-    users: (await optional('user names', () => describeUsers(cluster)))?.map(({ name }) => name) ?? [],
-  };
+  return groupsThatFit(
+    { offsets: await readGroupOffsets(cluster, topics, warn), groupConfigs },
+    MAX_GROUPS_BYTES,
+    warn,
+  );
 }
 
 type Groups = Pick<ClusterState, 'offsets' | 'groupConfigs'>;

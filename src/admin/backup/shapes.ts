@@ -104,6 +104,7 @@ export const BACKUP_SHAPE = object({
   users: list(text),
   delayedMessages: count,
   isSelection: flag,
+  isSlice: optional(flag),
   cutAfterMs: count,
   omissions: list(text),
   truncated: optional(list(text)),

@@ -141,8 +141,7 @@ function selectedSubjects(entries: readonly Entry[], selectsTopic: SchemaScope['
   const selected = new Set<string | null>();
   for (const subject of bySubject.keys()) {
     if (subject === null) continue;
-    // Serializers use `TOPIC-key`, `TOPIC-value`, or `TOPIC-` followed by a qualified record name.
-    const topic = /^(.*)-(?:key|value|[^-.]*\.[^-]*)$/s.exec(unqualified(subject))?.[1];
+    const topic = topicOfSubject(subject);
     if (topic === undefined || selectsTopic === undefined || selectsTopic(topic)) selected.add(subject);
   }
   // The loop also visits the subjects that it adds.
@@ -152,6 +151,11 @@ function selectedSubjects(entries: readonly Entry[], selectsTopic: SchemaScope['
     }
   }
   return selected;
+}
+
+/** Serializers use `TOPIC-key`, `TOPIC-value`, or `TOPIC-` followed by a qualified record name. */
+export function topicOfSubject(subject: string): string | undefined {
+  return /^(.*)-(?:key|value|[^-.]*\.[^-]*)$/s.exec(unqualified(subject))?.[1];
 }
 
 function versionsIn({ entries }: RegistrySnapshot): Entry[] {

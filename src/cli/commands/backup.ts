@@ -3,17 +3,21 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type { Record } from '../../../protocol/records/batch.ts';
 import { BackupError, DamagedObject } from '../../admin/backup/archive.ts';
 import { takeBackup } from '../../admin/backup/backup.ts';
 import { listBackups as list, prune, verify } from '../../admin/backup/maintenance.ts';
 import { restore as restoreFrom } from '../../admin/backup/restore.ts';
+import { takeSlice } from '../../admin/backup/slice.ts';
 import type { TransferOptions } from '../../admin/backup/transfer.ts';
 import { parseTime } from '../../client/consume/offset-spec.ts';
+import { formatGuid } from '../../client/schemas/schema-content.ts';
 import { roughly } from '../../common/config/units.ts';
 import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
 import { directoryOf, openStore } from '../../common/storage/open-store.ts';
 import type { OutageRetries, Store } from '../../common/storage/store.ts';
 import { count } from '../../common/text/wording.ts';
+import { PARTS, schemaMark } from '../../services/schema-registry/wire.ts';
 import { ExitCode } from '../exit-code.ts';
 import { printAcls } from './acl.ts';
 import { parseAssignment, parseConfig, UsageError } from './arguments.ts';
@@ -30,22 +34,51 @@ interface SharedFlags {
   readonly dryRun?: boolean;
 }
 
-export function backup(session: Session, flags: SharedFlags & { to: string; full?: boolean }): Promise<number> {
+interface BackupFlags extends SharedFlags {
+  readonly to: string;
+  readonly full?: boolean;
+  readonly last?: number;
+  readonly since?: string;
+}
+
+export function backup(session: Session, flags: BackupFlags): Promise<number> {
   const { cluster, output } = session;
-  return withStore(session, flags.to, async (store, transfer) => {
-    if (store.name.startsWith('file:')) refuseLogDirectory(directoryOf(store.name));
-    const result = await takeBackup(cluster, store, { ...flags, ...transfer, topics: patternsOf(flags) });
-    const { id, topics, groups, acls, hasSchemas, copiedBytes, totalBytes, warnings } = result;
-    finish(session, result, warnings);
-    const rows = topics.map(({ topic, partitions, newOffsets }) => ({ topic, partitions, 'new-offsets': newOffsets }));
-    if (!output.isJson) output.table(rows, ['topic', 'partitions', 'new-offsets']);
-    const schemas = hasSchemas ? ', schemas' : '';
-    const delayed = result.delayedMessages > 0 ? `, ${count(result.delayedMessages, 'delayed message')}` : '';
-    const content = `${count(topics.length, 'topic')}, ${count(groups, 'group')}, ${count(acls, 'ACL')}${delayed}${schemas}`;
-    if (id === null) output.line(`would back up ${content}; nothing was changed (--dry-run)`);
-    else output.line(`backup ${id}: ${content}; copied ${size(copiedBytes)} of ${size(totalBytes ?? 0)}`);
-    printNotCopied(output, result);
-  });
+  const sinceMs = timeOf('--since', flags.since);
+  const isSlice = (flags.last ?? sinceMs) !== undefined;
+  const kind = isSlice ? 'slice' : 'backup';
+  if (flags.last !== undefined && flags.last < 1) throw new UsageError('--last must be at least 1');
+
+  return withStore(
+    session,
+    flags.to,
+    async (store, transfer) => {
+      if (store.name.startsWith('file:')) refuseLogDirectory(directoryOf(store.name));
+      const options = { ...flags, ...transfer, topics: patternsOf(flags) };
+      const result = isSlice
+        ? await takeSlice(cluster, store, { ...options, sinceMs, schemaIdsOf })
+        : await takeBackup(cluster, store, options);
+      const { id, topics, groups, acls, hasSchemas, copiedBytes, totalBytes, warnings } = result;
+      finish(session, result, warnings);
+      const rows = topics.map(({ topic, partitions, newOffsets }) => ({
+        topic,
+        partitions,
+        'new-offsets': newOffsets,
+      }));
+      if (!output.isJson) output.table(rows, ['topic', 'partitions', 'new-offsets']);
+      const schemas = hasSchemas ? ', schemas' : '';
+      const delayed = result.delayedMessages > 0 ? `, ${count(result.delayedMessages, 'delayed message')}` : '';
+      const content = `${count(topics.length, 'topic')}, ${count(groups, 'group')}, ${count(acls, 'ACL')}${delayed}${schemas}`;
+      if (id === null) output.line(`would back up ${content}; nothing was changed (--dry-run)`);
+      else output.line(`${kind} ${id}: ${content}; copied ${size(copiedBytes)} of ${size(totalBytes ?? 0)}`);
+      printNotCopied(output, result);
+    },
+    isSlice ? 'Empty the location before you take the slice again' : undefined,
+  );
+}
+
+function schemaIdsOf(record: Record): (number | string)[] {
+  const ids = PARTS.flatMap((part) => schemaMark(record, part)?.id ?? []);
+  return ids.map((id) => (typeof id === 'number' ? id : formatGuid(id)));
 }
 
 /** Throws if the path is a broker's log directory, or is inside one. */
@@ -180,6 +213,7 @@ async function withStore(
   session: Session,
   location: string,
   work: (store: Store, transfer: TransferOptions) => Promise<void>,
+  afterStop = 'Run the same command again to resume',
 ): Promise<number> {
   const isUrl = /^[a-z][a-z\d+]+:/i.test(location);
   if (isUrl && !/^(?:s3:\/\/[\w.-]+(?:\/[^?#]*)?|file:\/\/\/.*)$/.test(location)) {
@@ -195,7 +229,7 @@ async function withStore(
     return ExitCode.OK;
   } catch (failure) {
     if (!signal.aborted) throw failure;
-    session.stderr.write('samsa: stopped. Run the same command again to resume.\n');
+    session.stderr.write(`samsa: stopped. ${afterStop}.\n`);
     return ExitCode.FAILED;
   } finally {
     store.close();

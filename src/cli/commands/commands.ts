@@ -446,6 +446,8 @@ function addBackupCommands(program: Command, run: Run): void {
     .description('copy new records, and all configs, group offsets, ACLs and schemas (default)')
     .requiredOption('--to <location>', location)
     .option(...topics)
+    .option('--last <n>', 'take a slice for tests: the last N records of each partition', integer)
+    .option('--since <time>', 'take a slice for tests: the records since a date, or 2h for two hours ago')
     .option('--full', 'copy all records again, instead of only the new ones')
     .option(...SCHEMAS_TOPIC)
     .action(run((actions) => actions.backup));
