@@ -22,7 +22,7 @@ import { checkConsole, started } from './support.ts';
  * documents.
  */
 const pages = {
-  'README.md': ['pass 1', 'en says Hello', '"value":"Hello"'],
+  'README.md': ['pass 1', 'the orders of staging are there', 'en says Hello', '"value":"Hello"'],
   'docs/getting-started/quick-start.md': ['de says Hallo', '"value":"Bonjour"', 'partition 0, offset 0: Hello, Samsa'],
   'docs/getting-started/quick-start-node.md': ['1 passed'],
 };
@@ -35,6 +35,7 @@ const clutter = {
   KAFKA_COMPRESSION_TYPE: 'none',
   CLUSTER_ID: 'dev',
 };
+const FILL_STAGING = 'for topic in orders refunds; do echo tea | npx samsa-kafka produce "$topic"; done';
 const startLimitMs = 120_000;
 const pageLimitMs = 400_000;
 
@@ -100,6 +101,7 @@ function demoUnder(heading: string): string {
 
 async function follow(page: string, printed: string[]): Promise<void> {
   removeDirectory(join(clone, 'samsa-data'));
+  removeDirectory(join(clone, 'test', 'staging'));
   const port = await freePort();
   const httpPort = await freePort();
   const env = {
@@ -112,6 +114,8 @@ async function follow(page: string, printed: string[]): Promise<void> {
   const text = readFileSync(join(clone, page), 'utf8')
     // Where a page installs the published package, test this commit instead.
     .replace(/^(npm install .*)samsa-kafka$/m, `$1"./$(npm pack --silent '${clone}' | tail -n 1)"`)
+    // The page's own broker stands in for staging.
+    .replace(/^(npx samsa-kafka backup -b )staging/m, `${FILL_STAGING}\n$1localhost`)
     .replaceAll(':9092', `:${port}`)
     .replaceAll(':8082', `:${httpPort}`);
   const blocks = [...text.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)];

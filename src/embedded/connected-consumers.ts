@@ -27,6 +27,7 @@ import { waitAtMost } from '../common/async/sleep.ts';
 import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
+import type { DeclaredBackup } from '../services/init/declared-backup.ts';
 import { type EmbeddedLink, OWN_CLIENT_ID } from './link.ts';
 import { Signal } from './signal.ts';
 
@@ -87,9 +88,13 @@ interface RunningReset {
   readonly interrupted: Set<Connection>;
   /** The partitions that consumers without a group have yet to fetch from the start, as `rewindKey`s. */
   readonly rewinding: Set<string>;
+  /** Set while the topics of this backup exist, and are still empty. */
+  awaitedBackup?: DeclaredBackup | undefined;
 }
 
 export interface ResetSteps {
+  /** The backup that `seed` restores. */
+  readonly backup: DeclaredBackup | undefined;
   /** Removes all data, and creates the declared topics. */
   wipe(): Promise<void>;
   /** Runs if consumers stay connected, once their topics exist again and before they can see them. */
@@ -140,10 +145,12 @@ export class ConnectedConsumers {
       else await wipeAndRecreate(link, reset, [...names], steps);
       // Without a group, only OFFSET_OUT_OF_RANGE moves a consumer, so the logs must stay empty until it has fetched.
       const rewoundAtMs = this.#clock.monotonic() + REACTION_TIMEOUT_MS;
+      reset.awaitedBackup = steps.backup;
       await this.#waitUntil(() => (reset.rewinding.size > 0 ? rewoundAtMs : 0));
+      reset.awaitedBackup = undefined;
       for (const restore of queues) await restore?.().catch(ignoreDenied);
       await steps.seed();
-      await Promise.all(groups.map((members) => commitStart(link, members)));
+      await Promise.all(groups.map((members) => commitStart(link, members, steps.backup)));
     } finally {
       this.#reset = undefined;
       this.#forgetInactive(startedAtMs);
@@ -175,6 +182,7 @@ export class ConnectedConsumers {
       connection.parked = broker.parked;
       connection.longFetchEndsAtMs = minBytes > 1 ? connection.fetchedAtMs + maxWaitMs : undefined;
       if (context.apiVersion <= KAFKAJS_FETCH_VERSION) this.#interrupt(connection);
+      this.#rewind(connection);
     } else if (observed.is(OFFSET_FETCH)) this.#onOffsetFetch(context.clientId, observed.summary());
     else if (observed.is(SHARE_FETCH)) return this.#onShareFetch(context.clientId, observed.request);
     else return this.#onMemberRequest(intercepted);
@@ -229,6 +237,18 @@ export class ConnectedConsumers {
     if (!this.#groupsOf(connection.clientId).some(({ dueAtMs }) => dueAtMs.size > 0)) return;
     reset.interrupted.add(connection);
     throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the broker is being reset');
+  }
+
+  /** A topic that is being restored accepts a fetch at any offset, so a consumer without a group would keep its own. */
+  #rewind({ clientId, positions }: Connection): void {
+    const { awaitedBackup, rewinding } = this.#reset ?? {};
+    if (awaitedBackup === undefined) return;
+
+    for (const position of positions.values()) {
+      if (awaitedBackup.hasTopic(position.topic) && rewinding?.has(rewindKey(clientId, position))) {
+        throw new KafkaError('OFFSET_OUT_OF_RANGE', 'the broker is being reset');
+      }
+    }
   }
 
   #onMemberRequest({ context, observed, afterwards, around }: InterceptedRequest): Promise<void> | undefined {
@@ -380,10 +400,19 @@ async function wipeAndRecreate(
   reset.recreated.raise();
 }
 
-async function commitStart(link: EmbeddedLink, { groupId, isShareGroup, topics }: Members): Promise<void> {
-  const offsets = (await existingTopics(link, [...topics])).flatMap(({ name: topic, numPartitions }) =>
-    Array.from({ length: numPartitions }, (_, partition) => ({ topic, partition, offset: 0 })),
+/** Commits the start of each partition in which the backup has no offset for the group. */
+async function commitStart(
+  link: EmbeddedLink,
+  { groupId, isShareGroup, topics }: Members,
+  backup: DeclaredBackup | undefined,
+): Promise<void> {
+  const partitions = (await existingTopics(link, [...topics])).flatMap(({ name: topic, numPartitions }) =>
+    Array.from({ length: numPartitions }, (_, partition) => ({ topic, partition })),
   );
+  const offsets = partitions.flatMap((each) => {
+    const offset = backup === undefined ? 0 : backup.startFor(groupId, each);
+    return offset === undefined ? [] : [{ ...each, offset }];
+  });
   if (offsets.length === 0) return;
   await (isShareGroup ? alterShareOffsets : commitOffsets)(link.cluster, groupId, offsets).catch(ignoreDenied);
 }

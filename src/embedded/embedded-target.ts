@@ -179,8 +179,8 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
    * returns the clock to real time. Concurrent resets are serialized. After resetting, rejects if `faults.verify()`
    * would have thrown.
    *
-   * Clients stay connected. Consumers first give up their partitions, and then read their topics, which are recreated
-   * empty, from offset 0.
+   * Clients stay connected. Consumers first give up their partitions, and then read their topics, which are recreated,
+   * from the start, or from their group's offsets in the `init` option's backup.
    */
   async reset(): Promise<void> {
     this.#expectOpen();
@@ -196,6 +196,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
 
     let before: MetadataImage;
     await consumers.reset(this.link, {
+      backup: this.#parts.init?.backup,
       wipe: () => {
         before = this.#image();
         return this.#wipe();

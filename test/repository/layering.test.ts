@@ -226,8 +226,9 @@ const decompressors = [
   'broker/tier/objects/segment-storage.ts',
   'common/storage/manifest.ts',
   'services/http/routes/console.ts',
-  // Code that never runs in a broker process.
+  // In a broker, it reads only the backup that the init file names, at startup or in a test's reset.
   'admin/backup',
+  // Code that never runs in a broker process.
   'chaos',
   'cli',
 ];
@@ -409,9 +410,10 @@ describe('layering', () => {
     expect(found).toEqual([]);
   });
 
-  test('only the CLI runs backups and restores, which read archives without a budget', () => {
+  test('only the CLI and an init file run backups and restores, which read archives without a budget', () => {
     const users = [...graph].filter(([, imports]) => imports.some((path) => isIn(path, ['admin/backup'])));
-    expect(users.map(([path]) => path).filter((path) => !isIn(path, ['admin/backup', 'cli']))).toEqual([]);
+    const allowed = ['admin/backup', 'cli', 'services/init/declared-backup.ts'];
+    expect(users.map(([path]) => path).filter((path) => !isIn(path, allowed))).toEqual([]);
   });
 
   test('the check detects reads without a budget, however they are imported', () => {

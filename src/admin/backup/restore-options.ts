@@ -13,6 +13,8 @@ export interface RestoreOptions extends TransferOptions {
   readonly replicationFactor?: number | undefined;
   /** Restores the archive's quotas, and its ACLs even if they reach beyond the restored topics and groups. */
   readonly allAcls?: boolean | undefined;
+  /** If false, ACLs, quotas and users are neither restored nor reported. */
+  readonly accessControl?: boolean;
   /** The name of the schema registry's topic. If null, schemas are not restored. */
   readonly schemasTopic?: string | null | undefined;
   /** If false, the archived logs of the coordinators and the scheduler are not read, for example if they are damaged. */

@@ -91,9 +91,10 @@ export async function planRestore(
   const newNames = new Map(targets.map((target) => [target.source, target.topic.name]));
   const delayed = await findDelayedMessages(logs.scheduler, logs.earlierScheduler, newNames, cut, options, summary);
   reportIncompleteQueues(planning, state, offsets);
-  const acls = await planAcls(planning, state, offsets);
-  const quotas = planQuotas(planning, state);
-  const users = isWhole ? await missingUsers(cluster, state.users, summary.warn) : [];
+  const { accessControl = true } = options;
+  const acls = accessControl ? await planAcls(planning, state, offsets) : [];
+  const quotas = accessControl ? planQuotas(planning, state) : [];
+  const users = accessControl && isWhole ? await missingUsers(cluster, state.users, summary.warn) : [];
   if (users.length > 0) {
     summary.omit(`a backup has no passwords; use samsa user add to create these users: ${users.join(', ')}`);
   }

@@ -12,7 +12,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
 import { alterConfigs, type ConfigChange } from '../../client/resources/configs.ts';
-import { createTopic } from '../../client/resources/topics.ts';
+import { createTopic, type NewTopic } from '../../client/resources/topics.ts';
 import { readReport } from '../../client/samsa/reports.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
@@ -103,14 +103,21 @@ export async function checkMirrorSupport(cluster: Cluster): Promise<void> {
  */
 export async function createMirrorTopic(
   cluster: Cluster,
-  { name, partitions, configs, mirror, source, replicationFactor = -1, startOffsets }: NewMirrorTopic,
+  topic: NewMirrorTopic,
   { validateOnly = false } = {},
 ): Promise<Record<string, string>> {
+  const created = await createTopic(cluster, mirrorTopicRequest(topic), { validateOnly });
+  throwIfFailed(created, `topic ${topic.name}`);
+  return Object.fromEntries((created.configs ?? []).map((config) => [config.name, config.value ?? '']));
+}
+
+export function mirrorTopicRequest(topic: NewMirrorTopic): NewTopic {
+  const { name, partitions, configs, mirror, source, replicationFactor = -1, startOffsets } = topic;
   // Brokers act on the records of system topics, so a source or an archive must not supply them.
   if (new SystemTopics(SCHEMAS_TOPIC).has(name)) {
     throw new KafkaError('INVALID_TOPIC_EXCEPTION', `${name} is a system topic, and cannot be mirrored or restored`);
   }
-  const topic = {
+  return {
     name,
     numPartitions: partitions,
     replicationFactor,
@@ -121,9 +128,6 @@ export async function createMirrorTopic(
       ...(startOffsets && { [MIRROR_TOPIC_KEYS.startOffsets]: startOffsets.join() }),
     },
   };
-  const created = await createTopic(cluster, topic, { validateOnly });
-  throwIfFailed(created, `topic ${name}`);
-  return Object.fromEntries((created.configs ?? []).map((config) => [config.name, config.value ?? '']));
 }
 
 /**

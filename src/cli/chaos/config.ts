@@ -16,7 +16,7 @@ import type { InitState, InitTopic } from '../../services/init/init-state.ts';
 import { fileSource, objectSource, type Source } from '../../services/init/source.ts';
 import { addChaosOptions } from './flags.ts';
 
-const INIT_KEYS = ['topics', 'configs', 'schemas', 'users', 'acls'];
+const INIT_KEYS = ['topics', 'configs', 'schemas', 'users', 'acls', 'backup'];
 const OWN_KEYS = ['command', 'commands', ...INIT_KEYS];
 const PATH_KEYS = ['init', 'junit', 'logs'];
 
@@ -85,7 +85,14 @@ function commandsIn(source: Source, entries: ReadonlyMap<string, unknown>): Comm
 
 /** Extracts the broker's initial state. Paths are made absolute, because the broker does not know where the file is. */
 async function initIn(source: Source): Promise<InitState> {
-  const { schemas = [], users = [], ...rest } = await validated(source);
+  const { backup, schemas = [], users = [], ...rest } = await validated(source);
+  if (backup !== undefined) {
+    throw new UntestableError(
+      `${source.locate(['backup'])}: chaos cannot start from a backup, because it releases the declared records itself, ` +
+        'before, during and after each fault. Save them with samsa consume --json --decode, and use recordsFile',
+    );
+  }
+
   const absolute = (path: string): string => resolve(source.directory, path);
   const withAbsolutePaths = (schema: NonNullable<InitTopic['valueSchema']>) => ({
     ...schema,

@@ -53,6 +53,7 @@ export interface DeclaredSchema extends InitDeclaration, SchemaContent {
 }
 
 export interface Declarations {
+  readonly backup: (InitDeclaration & { readonly directory: string }) | undefined;
   readonly topics: readonly DeclaredTopic[];
   readonly configs: readonly (InitDeclaration & { readonly name: string; readonly value: string })[];
   readonly schemas: readonly DeclaredSchema[];
@@ -69,7 +70,7 @@ export interface Declarations {
  * the first error.
  */
 export async function declarationsOf(source: Source): Promise<Declarations> {
-  const { topics = [], configs = {}, schemas = [], users = [], acls = [] } = matchingSchema(source);
+  const { backup, topics = [], configs = {}, schemas = [], users = [], acls = [] } = matchingSchema(source);
   const placeAt =
     (...base: Path): InitDeclaration['place'] =>
     (...path) =>
@@ -82,6 +83,8 @@ export async function declarationsOf(source: Source): Promise<Declarations> {
     }
   }
   return {
+    backup:
+      backup === undefined ? undefined : { place: placeAt('backup'), directory: resolve(source.directory, backup) },
     topics: await Promise.all(topics.map((topic, at) => declaredTopic(topic, placeAt('topics', at), source))),
     configs: Object.entries(configs).map(([name, value]) => {
       const place = placeAt('configs', name);
@@ -217,8 +220,10 @@ async function readRecordsFile(
   place: InitDeclaration['place'],
   add: (records: InitRecord[]) => void,
 ): Promise<void> {
+  // The content has been validated.
+  const { schemas = [] }: InitState = Object(source.content);
   try {
-    for await (const group of fileRecords(topic, source.directory)) add(group);
+    for await (const group of fileRecords(topic, source.directory, schemas.length)) add(group);
   } catch (cause) {
     throw new InitError(`${place('recordsFile')}: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }

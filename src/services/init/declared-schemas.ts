@@ -24,19 +24,30 @@ export interface DeclaredPlainSchema extends InitDeclaration {
 export async function registerIfMissing(
   registry: SchemaRegistry,
   cluster: Cluster,
-  { subject, schemaType, schema, references, compatibility }: DeclaredSchema,
+  schema: DeclaredSchema,
   version: number,
   wasApplied: boolean,
 ): Promise<'done' | 'different' | 'removed'> {
-  const request = { subject, schemaType, schema, references, owner: 'init', force: false, normalize: false };
+  const { subject } = schema;
   const state = await registry.store.read(cluster);
   if ((state.versions(subject, true).at(-1)?.version ?? 0) >= version) {
     const isLive = state.versions(subject).some((each) => each.version === version);
-    const isSame = !isLive || (await registry.registered(state, request).catch(() => undefined)) !== undefined;
+    const isSame =
+      !isLive || (await registry.registered(state, requestOf(schema)).catch(() => undefined)) !== undefined;
     return isSame ? 'done' : 'different';
   }
   if (wasApplied) return 'removed';
 
+  await register(registry, cluster, schema);
+  return 'done';
+}
+
+function requestOf({ subject, schemaType, schema, references }: DeclaredSchema) {
+  return { subject, schemaType, schema, references, owner: 'init', force: false, normalize: false };
+}
+
+async function register(registry: SchemaRegistry, cluster: Cluster, schema: DeclaredSchema): Promise<void> {
+  const { subject, compatibility } = schema;
   if (compatibility !== undefined) {
     await registry.store.change(cluster, (current) =>
       current.configs.get(subject)?.compatibilityLevel === undefined
@@ -44,7 +55,25 @@ export async function registerIfMissing(
         : { records: [], result: {} },
     );
   }
-  await registry.register(cluster, request);
+  await registry.register(cluster, requestOf(schema));
+}
+
+/**
+ * Registers the declared schemas of a subject after those that a backup has restored. A slice may lack the early
+ * versions, which must not become the latest, so only the schemas after the last known one are new.
+ */
+export async function registerAfterRestore(
+  registry: SchemaRegistry,
+  cluster: Cluster,
+  schema: DeclaredSchema,
+  following: readonly DeclaredSchema[],
+): Promise<'done'> {
+  const state = await registry.store.read(cluster);
+  for (const each of [schema, ...following.filter(({ subject }) => subject === schema.subject)]) {
+    if ((await registry.registered(state, requestOf(each)).catch(() => undefined)) !== undefined) return 'done';
+  }
+
+  await register(registry, cluster, schema);
   return 'done';
 }
 

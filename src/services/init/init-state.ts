@@ -14,6 +14,8 @@ type Bytes = string | null | { readonly base64: string } | { readonly json: unkn
  * @example const init: InitState = { topics: [{ name: 'orders', partitions: 3, records: [{ value: 'tea' }] }] };
  */
 export interface InitState {
+  /** The directory of a backup or a slice. It is restored first, and the rest is applied on top of it. */
+  readonly backup?: string;
   readonly topics?: readonly InitTopic[];
   /** Cluster-wide dynamic broker configs. */
   readonly configs?: BrokerConfigs;

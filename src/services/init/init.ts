@@ -11,6 +11,7 @@ import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Message } from '../../client/messages.ts';
 import { alterConfigs, describeConfigs } from '../../client/resources/configs.ts';
 import { maxRecordAgeMs } from '../../client/resources/retention.ts';
+import type { NewTopic } from '../../client/resources/topics.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
 import { nextIteration } from '../../common/async/sleep.ts';
 import { InitError } from '../../common/config/config-error.ts';
@@ -28,6 +29,7 @@ import type { SchemaValues } from '../schema-registry/values.ts';
 import { PARTS } from '../schema-registry/wire.ts';
 import { AppliedDeclarations, INIT_APPLIED } from './applied-declarations.ts';
 import { type Declarations, type DeclaredTopic, declarationsOf, type InitDeclaration } from './declarations.ts';
+import type { DeclaredBackup } from './declared-backup.ts';
 import type { DeclaredPlainSchema } from './declared-schemas.ts';
 import type { InitState } from './init-state.ts';
 import { seedRecords } from './seed-records.ts';
@@ -59,10 +61,17 @@ export interface ApplyOptions {
   readonly signal?: AbortSignal;
 }
 
+/** The declarations of all sources, with the backup opened. */
+interface Declared extends Omit<Declarations, 'backup'> {
+  readonly backup: DeclaredBackup | undefined;
+}
+
 /** How long to wait for other brokers to register, and for partitions to get a leader. */
 const BROKERS_TIMEOUT_MS = 300_000;
 const LEADERS_TIMEOUT_MS = 30_000;
 const MAX_BACKOFF_MS = 500;
+/** Brokers that share a file restore its backup concurrently. The first to finish makes the others' writes fail. */
+const RESTORE_ATTEMPTS = 3;
 const RETENTION = 'retention.ms';
 const MIN_ISR = 'min.insync.replicas';
 const SUPER_USER_ADVICE =
@@ -73,7 +82,7 @@ const SUPER_USER_ADVICE =
  * never changes existing ones (ADR 0105).
  */
 export class Init {
-  readonly #declared: Declarations;
+  readonly #declared: Declared;
   /** The topics created so far. The set is kept across calls, because `createTopics` may be called before `apply`. */
   readonly #createdTopics = new Set<string>();
 
@@ -86,7 +95,11 @@ export class Init {
   static async load(given: string | InitState = {}, env: NodeJS.ProcessEnv = {}): Promise<Init> {
     const first = await declarationsOf(typeof given === 'string' ? await fileSource(given) : objectSource(given));
     const second = await declarationsOf(env.SAMSA_INIT ? await fileSource(env.SAMSA_INIT) : objectSource({}));
-    const declared: Declarations = {
+    if (first.backup && second.backup) {
+      throw new InitError(`${second.backup.place()}: ${first.backup.place()} names one too; remove one of them`);
+    }
+
+    const declared = {
       topics: [...first.topics, ...second.topics],
       configs: [...first.configs, ...second.configs],
       schemas: [...first.schemas, ...second.schemas],
@@ -98,11 +111,19 @@ export class Init {
       .filter(({ name }) => !declared.topics.some((each) => each.name === name))
       // The images that define this variable create its topics at every start.
       .map((topic) => ({ ...topic, isRecreated: true }));
-    return new Init({ ...declared, topics: [...declared.topics, ...more] });
+    const named = first.backup ?? second.backup;
+    const backup =
+      named &&
+      (await (await import('./declared-backup.ts')).DeclaredBackup.open(named.directory, named.place, declared.topics));
+    return new Init({ ...declared, backup, topics: [...declared.topics, ...more] });
   }
 
-  private constructor(declared: Declarations) {
+  private constructor(declared: Declared) {
     this.#declared = declared;
+  }
+
+  get backup(): DeclaredBackup | undefined {
+    return this.#declared.backup;
   }
 
   /**
@@ -115,7 +136,9 @@ export class Init {
 
   /** Creates only the topics, during a reset. The first request is sent synchronously. */
   createTopics(broker: InitBroker, options: ApplyOptions): Promise<void> {
-    return this.#run(broker, options, (run) => run.createTopics(this.#declared.topics));
+    const { backup, topics } = this.#declared;
+    const others = topics.filter(({ name }) => !backup?.hasTopic(name));
+    return this.#run(broker, options, (run) => run.createTopics([...(backup?.topics ?? []), ...others]));
   }
 
   async #run(broker: InitBroker, options: ApplyOptions, work: (run: InitRun) => Promise<void>): Promise<void> {
@@ -146,7 +169,7 @@ function schemasTopicOf(settings: Settings): string {
 }
 
 /** Rejects declarations that this broker cannot apply, before anything is created. */
-function checkSettings({ topics, schemas, acls: [acl] }: Declarations, settings: Settings): void {
+function checkSettings({ topics, schemas, acls: [acl] }: Declared, settings: Settings): void {
   const systemTopics = new SystemTopics(schemasTopicOf(settings));
   const system = topics.find(({ name }) => systemTopics.has(name));
   if (system !== undefined) {
@@ -168,7 +191,7 @@ function checkSettings({ topics, schemas, acls: [acl] }: Declarations, settings:
 
 /** A single attempt to apply the declarations to a broker through a local client. */
 class InitRun {
-  readonly #declared: Declarations;
+  readonly #declared: Declared;
   readonly #broker: InitBroker;
   readonly #client: LocalClient;
   readonly #options: ApplyOptions;
@@ -178,7 +201,7 @@ class InitRun {
   #registry: Promise<SchemaRegistry> | undefined;
 
   constructor(
-    declared: Declarations,
+    declared: Declared,
     createdTopics: Set<string>,
     broker: InitBroker,
     client: LocalClient,
@@ -200,6 +223,9 @@ class InitRun {
    * readable without access control.
    */
   async all(): Promise<void> {
+    const { backup } = this.#declared;
+    if (backup !== undefined) await this.#restore(backup);
+
     const topics = await this.#withoutRemoved(this.#declared.topics);
     await this.createTopics(topics);
     await this.#setConfigs();
@@ -209,6 +235,39 @@ class InitRun {
     await Promise.all(topics.map((topic) => this.#seed(topic)));
     await Promise.all(topics.map((topic) => this.#warnIfDifferent(topic)));
     await this.#saveApplied();
+  }
+
+  /** Restores the backup once, and only if none of its topics exists. An interrupted restore is resumed. */
+  async #restore(backup: DeclaredBackup): Promise<void> {
+    const { cluster } = this.#client;
+    const { expectsBrokers = false, signal } = this.#options;
+    const identity = ['backup', backup.id];
+    this.#applied.add(identity);
+    if (this.#applied.has(identity)) return;
+
+    // Look for unfinished topics last, so that those which another broker has just created do not count as used.
+    const names = backup.topics.map(({ name }) => name);
+    const { topics } = await this.#step(backup, () => cluster.metadata(names));
+    const existing = topics.find(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    const isUnfinished = () => this.#step(backup, () => backup.isUnfinished(cluster));
+    if (existing !== undefined && !(await isUnfinished())) {
+      return this.#warnKept(backup, `not restored, since ${existing.name} already exists`);
+    }
+
+    const found = new Set(topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE).map(({ name }) => name));
+    await this.createTopics(backup.topics.filter(({ name }) => !found.has(name)));
+
+    const restore = () => backup.restore(cluster, schemasTopicOf(this.#broker.settings), signal);
+    for (let attempt = 1; ; attempt++) {
+      try {
+        for (const warning of await this.#step(backup, restore)) this.#logger.warn({}, `${backup.place()}: ${warning}`);
+        return;
+      } catch (failure) {
+        if (!expectsBrokers) throw failure;
+        if (!(await isUnfinished())) return;
+        if (attempt === RESTORE_ATTEMPTS) throw failure;
+      }
+    }
   }
 
   /** A cluster that cannot store the list must not keep a broker from starting. */
@@ -241,8 +300,8 @@ class InitRun {
     return topics[0]!.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   }
 
-  async createTopics(topics: readonly DeclaredTopic[]): Promise<void> {
-    const create = async (topic: DeclaredTopic): Promise<void> => {
+  async createTopics(topics: readonly (NewTopic & InitDeclaration)[]): Promise<void> {
+    const create = async (topic: NewTopic): Promise<void> => {
       const [created] = await this.#client.createTopics([topic]);
       if (created!.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return;
       throwIfFailed(created!, `topic ${topic.name}`);
@@ -346,7 +405,7 @@ class InitRun {
   }
 
   async #registerSchemas(plainSchemas: readonly DeclaredPlainSchema[]): Promise<void> {
-    const { schemas } = this.#declared;
+    const { schemas, backup } = this.#declared;
     const first = schemas[0] ?? plainSchemas[0];
     if (first === undefined) return;
     const { cluster } = this.#client;
@@ -362,19 +421,21 @@ class InitRun {
       const why = `default.replication.factor is ${wanted}, but the number of live brokers is ${brokers.length}`;
       throw new KafkaError('INVALID_REPLICATION_FACTOR', why);
     });
-    const [registry, { registerIfMissing, saveIfMissing }] = await Promise.all([
+    const [registry, { registerAfterRestore, registerIfMissing, saveIfMissing }] = await Promise.all([
       this.#schemas(),
       import('./declared-schemas.ts'),
     ]);
     const versions = new Map<string, number>();
     await this.#unlessOffline(topic, async () => {
-      for (const schema of schemas) {
+      for (const [at, schema] of schemas.entries()) {
         const version = (versions.get(schema.subject) ?? 0) + 1;
         versions.set(schema.subject, version);
         const identity = ['schema', schema.subject, version];
         const wasApplied = this.#applied.has(identity);
         const outcome = await this.#step(schema, () =>
-          registerIfMissing(registry, cluster, schema, version, wasApplied),
+          backup === undefined || wasApplied
+            ? registerIfMissing(registry, cluster, schema, version, wasApplied)
+            : registerAfterRestore(registry, cluster, schema, schemas.slice(at + 1)),
         );
         this.#applied.add(identity);
 
@@ -415,6 +476,7 @@ class InitRun {
       seedRecords(
         this.#client.cluster,
         topic,
+        this.#declared.backup?.endOffsets(topic.name) ?? [],
         () => this.#encode(topic),
         () => this.#keepOldRecords(topic),
       );

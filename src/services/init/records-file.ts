@@ -7,9 +7,13 @@ import { MAX_LINE_BYTES, type NumberedLines, splitLines, TOO_LONG } from '../rec
 import { fromBytes } from '../records/json/json-values.ts';
 import { parseJsonLine } from '../records/messages/json-lines.ts';
 import { toMessage } from '../records/messages/messages.ts';
+import { type MessagePart, PARTS, schemaMark } from '../schema-registry/wire.ts';
 import type { InitRecord, InitTopic } from './init-state.ts';
 
 const CSV_EXTENSION = /\.[ct]sv$/i;
+/** A new registry counts from 1, so it will hardly give a higher ID to another schema. */
+const MAX_REISSUED_ID = 1000;
+const LONG_BYTES = 8;
 
 /** Returns the topic with the settings that its file implies, and without the reference to the file. */
 export function withFileDefaults({ recordsFile, ...topic }: InitTopic): InitTopic {
@@ -22,8 +26,15 @@ export function withFileDefaults({ recordsFile, ...topic }: InitTopic): InitTopi
   };
 }
 
-/** Yields the records of the topic's file in small groups, as if they had been declared inline. */
-export async function* fileRecords(topic: InitTopic, directory: string): AsyncGenerator<InitRecord[]> {
+/**
+ * Yields the records of the topic's file in small groups, as if they had been declared inline.
+ * @param schemaCount the number of schemas that the init file declares
+ */
+export async function* fileRecords(
+  topic: InitTopic,
+  directory: string,
+  schemaCount: number,
+): AsyncGenerator<InitRecord[]> {
   const { recordsFile } = topic;
   if (recordsFile === undefined) {
     // `validated` replaces a CSV file with its rows, whose keys still depend on the type of the column.
@@ -43,16 +54,28 @@ export async function* fileRecords(topic: InitTopic, directory: string): AsyncGe
           ...csv,
           hasSchema: topic.valueSchema !== undefined,
         });
+  const options = { isRow: csv !== undefined, keepsTimestamp: keepsTimestamps, schemaCount };
   try {
     for await (const { lines, numbers } of groups) {
-      yield lines.map((line, at) => recordOf(line, `line ${numbers[at]}`, topic, csv !== undefined, keepsTimestamps));
+      yield lines.map((line, at) => recordOf(line, `line ${numbers[at]}`, topic, options));
     }
   } catch (cause) {
     throw new Error(`${recordsFile}, ${cause instanceof Error ? cause.message : cause}`, { cause });
   }
 }
 
-function recordOf(line: Buffer, where: string, topic: InitTopic, isRow: boolean, keepsTimestamp: boolean): InitRecord {
+interface LineOptions {
+  readonly isRow: boolean;
+  readonly keepsTimestamp: boolean;
+  readonly schemaCount: number;
+}
+
+function recordOf(
+  line: Buffer,
+  where: string,
+  topic: InitTopic,
+  { isRow, keepsTimestamp, schemaCount }: LineOptions,
+): InitRecord {
   if (line === TOO_LONG) {
     throw new RangeError(`${where} has more than ${MAX_LINE_BYTES} bytes; put one record on each line`);
   }
@@ -68,6 +91,15 @@ function recordOf(line: Buffer, where: string, topic: InitTopic, isRow: boolean,
     throw new TypeError(`${where}: a seed record cannot be delayed; remove the header`);
   }
 
+  for (const part of PARTS) {
+    const id = reissuedId({ key: ownKey, value, headers }, part, schemaCount);
+    if (id === undefined) continue;
+    throw new TypeError(
+      `${where} has a ${part} with schema ID ${id}, which this broker may give to another schema. Take a slice with ` +
+        `samsa backup --last N, which keeps the IDs, and name it as backup. Or export with --decode, and set ${part}Schema`,
+    );
+  }
+
   const { keyField, keySchema, valueSchema } = topic;
   const schemas = { key: keySchema !== undefined, value: valueSchema !== undefined };
   const key = keyField === undefined || value === null ? ownKey : keyFromField(value, keyField, schemas, where);
@@ -79,4 +111,14 @@ function recordOf(line: Buffer, where: string, topic: InitTopic, isRow: boolean,
     ...(key === null && { partition: partition % (topic.partitions ?? 1) }),
     ...(keepsTimestamp && timestamp !== undefined && { timestamp }),
   };
+}
+
+/** Returns the schema ID of a key or value if this registry may issue it too. A GUID depends only on the schema. */
+function reissuedId(record: Parameters<typeof schemaMark>[0], part: MessagePart, schemaCount: number) {
+  const mark = schemaMark(record, part);
+  if (typeof mark?.id !== 'number' || mark.id < 1) return undefined;
+
+  // A 64-bit integer also starts with a zero byte, so it counts only if a declared schema would decode it.
+  const highestId = record[part]?.length === LONG_BYTES ? schemaCount : Math.max(MAX_REISSUED_ID, schemaCount);
+  return mark.id <= highestId ? mark.id : undefined;
 }

@@ -20,6 +20,7 @@ const COMPARED_RECORDS = 1000;
  * Makes one attempt to write a topic's seed records; call it again after a transient failure. Every attempt forms the
  * same batches, so it can continue after the last one that was written. A topic that has ever contained other records is
  * left unchanged.
+ * @param restored the offset at which each partition ends after a backup has been restored. The records follow it.
  * @param encode yields the records in groups, encoded with the topic's schemas. It is called twice, so that they never
  * have to be in memory all at once.
  * @param beforeWriting called if there are records to write, so the topic holds no others
@@ -27,6 +28,7 @@ const COMPARED_RECORDS = 1000;
 export async function seedRecords(
   cluster: Cluster,
   { name: topic, records }: DeclaredTopic,
+  restored: readonly number[],
   encode: () => AsyncIterable<readonly Message[]>,
   beforeWriting: () => Promise<void>,
 ): Promise<void> {
@@ -36,17 +38,19 @@ export async function seedRecords(
   const { found, failure } = await listOffsetsOnce(cluster, partitions, LATEST_TIMESTAMP);
   // The sum of the end offsets shows whether the records were already written. End offsets never decrease, so this
   // works even after retention has deleted records or while some partitions are offline.
-  if ([...found.values()].reduce((sum, offset) => sum + offset, 0) >= records.length) return;
+  if (sumOf(found.values()) - sumOf(restored) >= records.length) return;
   if (failure !== undefined) throw failure;
 
-  const ends = partitions.map((each) => found.get(partitionName(each))!);
+  const baseOf = (partition: number): number => restored[partition] ?? 0;
+  const ends = partitions.map((each) => found.get(partitionName(each))! - baseOf(each.partition));
   const batches = () => batchesOf(encode(), topic, partitions.length, cluster.ports.clock.now());
 
   // Check all records before writing any. Each partition must be empty, or end with one of its own batches.
   const unmatched = new Set(partitions.map(({ partition }) => partition).filter((partition) => ends[partition] !== 0));
   for await (const group of batches()) {
     for (const { partition, offset, records: batch } of group.filter((each) => unmatched.has(each.partition))) {
-      if (offset === 0 && !(await startsWith(cluster, { topic, partition }, batch.slice(0, COMPARED_RECORDS)))) return;
+      const start = { topic, partition, offset: baseOf(partition) };
+      if (offset === 0 && !(await startsWith(cluster, start, batch.slice(0, COMPARED_RECORDS)))) return;
       if (offset + batch.length === ends[partition]) unmatched.delete(partition);
     }
   }
@@ -55,12 +59,17 @@ export async function seedRecords(
 
   const appendMissing = async (ofPartition: readonly Batch[]): Promise<void> => {
     for (const { partition, offset, records: batch } of ofPartition) {
-      if (offset >= ends[partition]!) await appendOnce(cluster, { topic, partition }, offset, batch);
+      if (offset < ends[partition]!) continue;
+      await appendOnce(cluster, { topic, partition }, baseOf(partition) + offset, batch);
     }
   };
   for await (const group of batches()) {
     await Promise.all([...Map.groupBy(group, ({ partition }) => partition).values()].map(appendMissing));
   }
+}
+
+function sumOf(offsets: Iterable<number>): number {
+  return [...offsets].reduce((sum, offset) => sum + offset, 0);
 }
 
 interface Batch {
@@ -105,10 +114,14 @@ async function* batchesOf(
   yield [...open.values()];
 }
 
-/** Whether the first records of the partition have the same keys and values as `batch`. */
-async function startsWith(cluster: Cluster, place: TopicPartition, batch: readonly NewRecord[]): Promise<boolean> {
+/** Whether the records from `start` on have the same keys and values as `batch`. */
+async function startsWith(
+  cluster: Cluster,
+  start: TopicPartition & { readonly offset: number },
+  batch: readonly NewRecord[],
+): Promise<boolean> {
   const [fetched] = await new Fetcher(cluster).fetch({
-    partitions: [{ ...place, offset: 0 }],
+    partitions: [start],
     maxMessages: batch.length,
   });
   const { error, messages } = fetched!;

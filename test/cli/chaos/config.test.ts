@@ -37,6 +37,10 @@ test('the command line overrides the file', async () => {
   expect(config).toMatchObject({ commands: [['node', 'billing.js']], flags: { timeout: 5, exactlyOnce: true } });
 });
 
+test('a backup is refused, with the reason', async () => {
+  await expect(load('command: x\nbackup: staging')).rejects.toThrow(/chaos.yaml:2:1: chaos cannot start from a backup/);
+});
+
 test('state takes named commands', async () => {
   const { flags } = await load('command: x\nstate: { orders: cat orders, stock: cat stock }');
   expect(flags.state).toEqual(['orders: cat orders', 'stock: cat stock']);
