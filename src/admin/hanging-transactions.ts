@@ -95,7 +95,7 @@ export async function abortHangingTransaction(cluster: Cluster, transaction: Ope
   }
 }
 
-async function openTransactions(
+export async function openTransactions(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<DescribedTransaction[]> {

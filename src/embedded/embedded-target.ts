@@ -593,6 +593,30 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
     throwIfFailed(deleted!, `DeleteTopics for ${name}`);
   }
 
+  /**
+   * Compacts a topic on all replicas, so that it keeps only the last record of each key. With `dropTombstones`, deleted
+   * keys disappear too. The clock does not change. Rejects if the topic is not compacted, if a replica is stopped, or if
+   * a transaction is still open in it after `timeout`.
+   */
+  async compact(
+    topic: string,
+    options: Pick<WaitOptions, 'timeout'> & { readonly dropTombstones?: boolean } = {},
+  ): Promise<void> {
+    const readers = { dropTombstones: booleanOf, timeout: amountOf };
+    const { dropTombstones = false, ...wait } = readOptions('compact', options, readers);
+    const metadata = await this.getTopicMetadata(topic);
+    const { compactTopic } = await import('./compact.ts');
+
+    await this.syncMetadata();
+    return this.#inRealTime((cluster) =>
+      compactTopic(metadata, dropTombstones, {
+        cluster,
+        brokerOf: (nodeId, role) => this.#reach(nodeId, role).broker,
+        waitFor: (check) => this.waitFor(check, wait),
+      }),
+    );
+  }
+
   /** Returns a topic's metadata. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
   getTopicMetadata(name: string): Promise<TopicMetadata> {
     return this.#openLink().topicMetadata(name, { allowAutoTopicCreation: false });

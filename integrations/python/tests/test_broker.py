@@ -185,6 +185,16 @@ def test_scenarios_act_on_groups_and_producers(samsa):
         samsa.fence_producer("payments")
 
 
+def test_compaction_leaves_the_last_record_of_each_key(samsa):
+    samsa.create_topic("prices", 1, configs={"cleanup.policy": "compact"})
+    for key, value in [("tea", "1"), ("tea", "2"), ("milk", None)]:
+        samsa.produce("prices", key=key, value=value)
+    samsa.compact("prices")
+    assert [record.offset for record in samsa.records("prices")] == [1, 2]
+    samsa.compact("prices", drop_tombstones=True)
+    assert [record.offset for record in samsa.records("prices")] == [1]
+
+
 def test_a_misspelled_fault_is_rejected(samsa):
     with pytest.raises(SamsaError, match="Produce"):
         samsa.faults.inject(api="Prodcue", disconnect=True)

@@ -103,6 +103,11 @@ export class Broker {
     return this.credentials.image().scramCredentials.get(scramKey(type, user));
   }
 
+  /** The partition logs, for a test's `compact()`. */
+  get logs(): Pick<OpenBroker['parts']['logs'], 'get' | 'compactNow'> {
+    return this.#opened.parts.logs;
+  }
+
   /** The stored value of a cluster-wide config. */
   clusterConfig(name: string): string | undefined {
     return this.credentials.image().configs(ConfigResourceType.BROKER, '').get(name);

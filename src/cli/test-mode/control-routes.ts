@@ -254,6 +254,12 @@ function topicRoutes(target: Target): Route[] {
       return { name, topicId, partitions: described.sort((a, b) => a.partition - b.partition) };
     }),
     route('DELETE /topics/{topic}', [], ({ topic }: OfTopic) => target.deleteTopic(topic)),
+    route(
+      'POST /topics/{topic}/compact',
+      ['dropTombstones', 'timeoutMs'],
+      ({ topic, dropTombstones = false, ...timed }: OfTopic & Timed & { dropTombstones?: boolean }) =>
+        target.compact(topic, { ...waitOptionsOf(timed), dropTombstones }),
+    ),
   ];
 }
 

@@ -238,6 +238,14 @@ class Broker:
     def delete_topic(self, name: str) -> None:
         self._call("DELETE", "topics", name)
 
+    def compact(self, topic: str, *, drop_tombstones: bool = False, timeout: Duration | None = None) -> None:
+        """Compacts a topic on all replicas. With `drop_tombstones`, deleted keys disappear too.
+
+        Waits up to `timeout` for the topic's open transactions to end.
+        """
+        timeout_ms = self._process.timeout_ms(timeout)
+        self._call("POST", "topics", topic, "compact", dropTombstones=drop_tombstones, timeoutMs=timeout_ms)
+
     def topics(self) -> list[str]:
         """The sorted names of all topics except system topics."""
         return list(self._call("GET", "topics")["topics"])

@@ -39,6 +39,8 @@ export interface CleanerOptions {
    * Enforces the cleaner's I/O rate limit. Resolves once the limit allows another `bytes` bytes to be read or written.
    */
   readonly throttle: (bytes: number) => Promise<void>;
+  /** The time with which delete horizons are compared, and from which new ones are computed. Default: now. */
+  readonly nowMs?: number;
   /** The size that no new segment may exceed. Defaults to what an index can address. */
   readonly maxSegmentBytes?: number;
   /** Throws if the broker is shutting down. */
@@ -81,7 +83,7 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
     mapBytes,
     mapLoadFactor,
     startOffset: dirty.firstDirtyOffset,
-    nowMs: clock.now(),
+    nowMs: options.nowMs ?? clock.now(),
     maxRecordBytes: log.config.maxDecompressedMessageBytes,
     maxBatchBytes: log.config.maxDecompressedBatchBytes,
   };

@@ -77,6 +77,13 @@ export class CompactableLog {
     return highWatermark;
   }
 
+  /** Seals the active segment unless it is empty, so that its records can be compacted. */
+  roll(): Promise<void> {
+    return this.#alone(async () => {
+      if (this.activeOffset < this.logEndOffset) await this.#state.roll(this.logEndOffset);
+    });
+  }
+
   /** Stores in the manifest that the log may have gaps, once its sealed segments are flushed. */
   async allowGaps(): Promise<void> {
     const { manifest } = this.#state;

@@ -1,14 +1,14 @@
 import { setMaxListeners } from 'node:events';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { isCorruption } from '../../../../protocol/records/verified-batches.ts';
-import { sleep } from '../../../common/async/sleep.ts';
+import { nextIteration, sleep } from '../../../common/async/sleep.ts';
 import { Throttle } from '../../../common/async/throttle.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
 import type { Log } from '../log.ts';
-import { cleanLog } from './cleaner.ts';
+import { type CleanerOptions, cleanLog, type DirtyPart } from './cleaner.ts';
 import { CompactionAborted } from './compactable-log.ts';
 import { type DirtyRange, dirtyRange, isDue } from './dirty-range.ts';
 
@@ -124,9 +124,41 @@ export class LogCleaner {
   /** Compacts the dirtiest log if it is dirty enough, and applies retention to compacted logs. */
   async cleanOnce(): Promise<boolean> {
     const filthiest = await this.#filthiest();
-    if (filthiest !== undefined) await this.#clean(filthiest.cleanable, filthiest.range);
+    if (filthiest !== undefined) {
+      const { cleanable, range } = filthiest;
+      await this.#whileBusy(cleanable.log, 'compaction', async () => void (await this.#clean(cleanable, range)));
+    }
     await this.#deleteOldSegments();
     return filthiest !== undefined;
+  }
+
+  /**
+   * For tests: compacts all sealed segments, even if they are not due. They must be below the last stable offset, and
+   * all replicas must have them.
+   */
+  async cleanNow(cleanable: Cleanable, dropsTombstones: boolean): Promise<void> {
+    const { log } = cleanable;
+    const firstUncleanableOffset = log.compactable.activeOffset;
+    const check = log.compactable.watch();
+    while (this.#busy.has(log)) await nextIteration(this.#options.clock);
+
+    // The first pass gives tombstones a delete horizon, and the second runs as if every horizon had passed.
+    const expired = { nowMs: Number.MAX_SAFE_INTEGER, isUnderReplicated: () => false };
+    this.#busy.add(log);
+    try {
+      for (const overrides of dropsTombstones ? [{}, expired] : [{}]) {
+        // A pass ends early if the offset map fills up.
+        for (let firstDirtyOffset = log.compactable.logStartOffset; firstDirtyOffset < firstUncleanableOffset;) {
+          firstDirtyOffset = await this.#clean(
+            cleanable,
+            { firstDirtyOffset, firstUncleanableOffset, check },
+            overrides,
+          );
+        }
+      }
+    } finally {
+      this.#busy.delete(log);
+    }
   }
 
   async #run(task: number): Promise<void> {
@@ -189,42 +221,43 @@ export class LogCleaner {
     await checkpoint.setCleanerOffset(log.topicPartition, firstDirtyOffset);
   }
 
-  async #clean({ log, checkpoint }: Cleanable, range: DirtyRange): Promise<void> {
+  /** Returns the offset up to which the log is now compacted. */
+  async #clean({ log, checkpoint }: Cleanable, range: DirtyPart, overrides?: Partial<CleanerOptions>): Promise<number> {
     const { clock, executor, logger } = this.#options;
     const config = this.#options.config();
     const startMs = clock.monotonic();
 
-    await this.#whileBusy(log, 'compaction', async () => {
-      await log.compactable.allowGaps();
-      range.check();
+    await log.compactable.allowGaps();
+    range.check();
 
-      const { endOffset, readBytes, writtenBytes } = await cleanLog(log.compactable, range, {
-        clock,
-        executor,
-        mapBytes: Math.floor(config.dedupeBufferBytes / this.#threads),
-        mapLoadFactor: config.loadFactor,
-        ioBytes: Math.floor(config.ioBufferBytes / this.#threads / 2),
-        throttle: async (bytes) => {
-          log.diskSpace?.spend(bytes);
-          // Read the rate limit on every call, because it may be reconfigured during a compaction that takes hours.
-          const waitMs = this.#throttle.spend(bytes, this.#options.config().maxIoBytesPerSecond);
-          if (waitMs > 0) await this.#sleep(waitMs);
-        },
-        isUnderReplicated: () => this.#isUnderReplicated(log),
-        checkStopped: () => {
-          if (log.diskSpace?.isFull) throw new Stopped('the disk is nearly full');
-          if (this.#stop.signal.aborted) throw new Stopped('the broker is stopping');
-        },
-      });
-
-      this.#failures.delete(log);
-      range.check();
-      await checkpoint.setCleanerOffset(log.topicPartition, endOffset);
-
-      const ms = Math.round(clock.monotonic() - startMs);
-      const from = range.firstDirtyOffset;
-      logger.info({ log: log.compactable.name, from, to: endOffset, readBytes, writtenBytes, ms }, 'compacted a log');
+    const { endOffset, readBytes, writtenBytes } = await cleanLog(log.compactable, range, {
+      clock,
+      executor,
+      mapBytes: Math.floor(config.dedupeBufferBytes / this.#threads),
+      mapLoadFactor: config.loadFactor,
+      ioBytes: Math.floor(config.ioBufferBytes / this.#threads / 2),
+      throttle: async (bytes) => {
+        log.diskSpace?.spend(bytes);
+        // Read the rate limit on every call, because it may be reconfigured during a compaction that takes hours.
+        const waitMs = this.#throttle.spend(bytes, this.#options.config().maxIoBytesPerSecond);
+        if (waitMs > 0) await this.#sleep(waitMs);
+      },
+      isUnderReplicated: () => this.#isUnderReplicated(log),
+      checkStopped: () => {
+        if (log.diskSpace?.isFull) throw new Stopped('the disk is nearly full');
+        if (this.#stop.signal.aborted) throw new Stopped('the broker is stopping');
+      },
+      ...overrides,
     });
+
+    this.#failures.delete(log);
+    range.check();
+    await checkpoint.setCleanerOffset(log.topicPartition, endOffset);
+
+    const ms = Math.round(clock.monotonic() - startMs);
+    const from = range.firstDirtyOffset;
+    logger.info({ log: log.compactable.name, from, to: endOffset, readBytes, writtenBytes, ms }, 'compacted a log');
+    return endOffset;
   }
 
   async #deleteOldSegments(): Promise<void> {

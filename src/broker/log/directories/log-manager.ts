@@ -468,6 +468,15 @@ export class LogManager {
     return this.#cleaner === undefined ? false : this.#cleaner.cleanOnce();
   }
 
+  /** See `LogCleaner.cleanNow`. */
+  async compactNow(tp: TopicPartition, dropsTombstones: boolean): Promise<void> {
+    const name = partitionName(tp);
+    const cleanable = [...this.#cleanable()].find(({ log }) => log === this.get(tp));
+    if (this.#cleaner === undefined) throw new Error(`cannot compact ${name}; remove log.cleaner.enable=false`);
+    if (cleanable === undefined) throw new Error(`cannot compact ${name} while it is offline or being moved`);
+    await this.#cleaner.cleanNow(cleanable, dropsTombstones);
+  }
+
   /**
    * Writes and flushes everything, and marks the directories as cleanly shut down.
    * @param brokerEpoch stored in the marker for the next startup

@@ -151,6 +151,16 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     process.delete(pathOf(topic));
   }
 
+  /** Compacts a topic on all replicas, so that it keeps only the last record of each key, including tombstones. */
+  public void compact(String topic) {
+    compact(topic, false);
+  }
+
+  /** Like {@link #compact(String)}. With {@code dropTombstones}, deleted keys disappear too. */
+  public void compact(String topic, boolean dropTombstones) {
+    process.await(pathOf(topic) + "/compact", waitTimeout, "dropTombstones", dropTombstones);
+  }
+
   /** Produces a record without a key, and creates the topic if needed. */
   public Produced produce(String topic, String value) {
     return produce(Message.to(topic).value(value));

@@ -227,6 +227,18 @@ class BrokerTest {
   }
 
   @Test
+  void compactionLeavesTheLastRecordOfEachKey() {
+    samsa.createTopic("prices", 1, Map.of("cleanup.policy", "compact"));
+    samsa.produce("prices", "tea", "1");
+    samsa.produce("prices", "tea", "2");
+    samsa.produce("prices", "milk", (String) null);
+    samsa.compact("prices");
+    assertEquals(2, samsa.records("prices").size());
+    samsa.compact("prices", true);
+    assertEquals(1, samsa.records("prices").size());
+  }
+
+  @Test
   void theClockAdvances() {
     var tomorrow = samsa.now().plus(Duration.ofDays(1));
     assertFalse(samsa.advanceClock(Duration.ofDays(1)).isBefore(tomorrow));
