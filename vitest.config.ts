@@ -50,6 +50,7 @@ export default defineConfig({
     // Worker threads run the built code, even when everything else runs from source.
     globalSetup: ['scripts/test/ensure-built.mjs'],
     setupFiles: [
+      'test/support/kafkajs-warning.ts',
       'test/support/property-seed.ts',
       'test/support/report-hangs.ts',
       ...(process.env.SAMSA_TEST_DISK ? ['test/support/disk-profiles/setup.ts'] : []),

@@ -3,6 +3,8 @@
  */
 import { writeFileSync } from 'node:fs';
 
+const SLOW_FILE_SECONDS = 15;
+
 export default class CountsReporter {
   /**
    * @param {import('vitest/node').TestModule[]} modules
@@ -12,10 +14,13 @@ export default class CountsReporter {
     let passed = 0;
     let failed = unhandledErrors.length;
     for (const module of modules) {
-      // `.ci/run` lists the slowest compatibility suites, each of which is a named project.
+      // `.ci/run` lists these times. Each compatibility suite is a named project.
       const { collectDuration, duration } = module.diagnostic();
+      const seconds = Math.round((collectDuration + duration) / 1000);
       const { name } = module.project;
-      if (name !== '') console.log(`# ${name} took ${Math.round((collectDuration + duration) / 1000)} s`);
+      if (name !== '' || seconds >= SLOW_FILE_SECONDS) {
+        console.log(`# ${name || module.relativeModuleId} took ${seconds} s`);
+      }
       // Count module-level errors as failures too. They occur when a test file cannot be imported or one of its hooks
       // fails.
       failed += module.errors().length;
