@@ -133,11 +133,12 @@ function kindsOf(files: readonly SalvageFile[]): { readonly name: string; readon
 }
 
 /** The command covers all the files, because the operator deletes them after reading. */
-function readSalvaged(files: readonly SalvageFile[]): SuggestedCommand {
+function readSalvaged(files: readonly SalvageFile[]): SuggestedCommand[] {
   const globs = [...new Map(files.map(salvageGlob).map((glob) => [String(glob), glob])).values()];
   const paths = files.length === 1 ? [files[0]!.path] : globs.slice(0, MAX_NAMED);
-  const others = globs.length > MAX_NAMED ? ', and likewise those that samsa cluster accept-loss lists' : '';
-  return suggest(`Read the records${others}`, shellCommand`samsa dump-log --print-data-log ${paths}`);
+  const read = suggest('Read the records', shellCommand`samsa dump-log --print-data-log ${paths}`);
+  if (globs.length <= MAX_NAMED) return [read];
+  return [read, suggest('List the other partitions, and read theirs too', 'samsa cluster accept-loss --dry-run')];
 }
 
 /** Matches the files of the same partition. */
