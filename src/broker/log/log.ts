@@ -329,10 +329,15 @@ export class Log {
    * Appends batches unchanged, with the leader's offsets and epochs. Ignores a trailing partial batch, and stops at the
    * first batch whose epoch is later than `leaderEpoch`. With a `leaderEpoch`, it also stops where the epochs descend.
    * @param leaderEpoch the epoch in which the batches were fetched; omit it to accept all epochs, as when copying a log
+   * @param leaderHighWatermark see `FollowerAppend`
    * @returns rejects with NOT_LEADER_OR_FOLLOWER if a later epoch started before the write
    */
-  appendAsFollower(records: Buffer, leaderEpoch = Number.POSITIVE_INFINITY): Promise<AppendInfo> {
-    const source = { leaderEpoch, origin: 'replication' } as const;
+  appendAsFollower(
+    records: Buffer,
+    leaderEpoch = Number.POSITIVE_INFINITY,
+    leaderHighWatermark = Number.POSITIVE_INFINITY,
+  ): Promise<AppendInfo> {
+    const source = { leaderEpoch, leaderHighWatermark, origin: 'replication' } as const;
     return new Promise((appended, refused) => this.#append(records, source, { appended, refused }));
   }
 

@@ -154,7 +154,7 @@ export class Follower {
       return;
     }
     try {
-      if (records.length > 0 && !isOutdated) await appendCopied(log, records, this.leaderEpoch);
+      if (records.length > 0 && !isOutdated) await appendCopied(log, records, this.leaderEpoch, highWatermark);
     } catch (error) {
       // A full disk rejects the records, but retention needs these offsets to free space.
       if (error instanceof DiskFullError) await this.#followOffsets(highWatermark, logStartOffset);

@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { errorName } from '../../../protocol/errors.ts';
 import { ProducerLimit } from '../../../src/broker/log/appends/producer-limit.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
+import { Follower } from '../../../src/broker/replication/follower.ts';
 import * as api from '../../support/apis.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import type { RawClient } from '../../support/raw-client.ts';
@@ -89,6 +90,34 @@ describe('under pressure', () => {
 });
 
 describe('a follower', () => {
+  it('that is in sync keeps each producer for 15 minutes, however old its timestamps are', async () => {
+    const { limit, options } = limited();
+    const { log } = await openLog({}, options);
+    const follower = new Follower({ log, mayBeElected: true, leaderId: 1 }, 0, () => {});
+    for (const id of range(0, MAX)) {
+      const records = batch(['a'], { producerId: id, producerEpoch: 0, baseSequence: 0, timestamp: NOW - DAY_MS });
+      records.writeBigInt64BE(BigInt(id));
+      await follower.take({ fetchOffset: id, records, highWatermark: id, logStartOffset: 0 });
+    }
+
+    limit.enforce();
+
+    expect(idsIn(log)).toEqual(range(0, MAX));
+  });
+
+  it('that catches up keeps a producer with old timestamps that has written after a recent one', async () => {
+    const { limit, options } = limited();
+    const { log } = await openLog({}, options);
+    await replicate(log, [0], NOW - DAY_MS);
+    await replicate(log, [1]);
+    await replicate(log, [2], NOW - DAY_MS);
+    await replicate(log, range(3, MAX));
+
+    limit.enforce();
+
+    expect(idsIn(log)).toEqual(range(1, MAX));
+  });
+
   it('with too many recent producers keeps the latest of each log, and warns', async () => {
     const { logger, limit, options } = limited();
     const { log: quiet } = await openLog({}, options);

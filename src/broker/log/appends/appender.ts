@@ -63,6 +63,8 @@ export interface LeaderAppend extends AppendRules {
 /** A follower append: offsets and epochs were already assigned by the leader of `leaderEpoch`. */
 export interface FollowerAppend {
   readonly leaderEpoch: number;
+  /** The producers of the batches from this offset on may still be waiting for their responses. */
+  readonly leaderHighWatermark: number;
   readonly origin: 'replication';
 }
 
@@ -367,7 +369,7 @@ export class Appender {
       batch.setPartitionLeaderEpoch(leaderEpoch);
       if (isStamped) batch.setMaxTimestamp('LogAppendTime', nowMs);
       ({ nextOffset } = batch);
-      this.#stageBatch(batch, nowMs, leader);
+      this.#stageBatch(batch, nowMs, false, leader.transactionVersion);
     }
     this.#log.stageUntil(nextOffset);
 
@@ -380,7 +382,8 @@ export class Appender {
     };
   }
 
-  #stageFollower(pending: PendingAppend, { leaderEpoch }: FollowerAppend, nowMs: number): StagedAppend | Roll {
+  #stageFollower(pending: PendingAppend, source: FollowerAppend, nowMs: number): StagedAppend | Roll {
+    const { leaderEpoch, leaderHighWatermark } = source;
     const valid = untilEpoch(validateForFollower(pending.records, this.#log.name), leaderEpoch);
     const found = Number.isFinite(leaderEpoch) ? untilDescent(valid) : valid;
     const first = found[0];
@@ -407,7 +410,7 @@ export class Appender {
 
     const { epochs } = this.#log;
     for (const batch of found) {
-      this.#stageBatch(batch, nowMs);
+      this.#stageBatch(batch, nowMs, batch.lastOffset < leaderHighWatermark);
       const { partitionLeaderEpoch, baseOffset } = batch;
       if (partitionLeaderEpoch > (epochs.latest?.epoch ?? -1)) epochs.assign(partitionLeaderEpoch, baseOffset);
     }
@@ -439,16 +442,16 @@ export class Appender {
     for (const batch of found) {
       if (operation === 'append') adoptBatch(batch, leaderEpoch);
       else batch.setPartitionLeaderEpoch(leaderEpoch);
-      this.#stageBatch(batch, nowMs);
+      this.#stageBatch(batch, nowMs, true);
     }
     this.#log.stageUntil(last.nextOffset);
     return { pending, info, bytes: last.buffer };
   }
 
-  #stageBatch(batch: BatchView, nowMs: number, leader?: LeaderAppend): void {
+  #stageBatch(batch: BatchView, nowMs: number, isReplayed: boolean, transactionVersion?: number): void {
     const { sizeInBytes, lastOffset, maxTimestamp } = batch;
     this.#log.active.stage(sizeInBytes, lastOffset, maxTimestamp, this.#log.config.indexIntervalBytes);
-    const aborted = this.#log.producers.apply(batch, leader?.transactionVersion, nowMs, leader === undefined);
+    const aborted = this.#log.producers.apply(batch, transactionVersion, nowMs, isReplayed);
     if (aborted !== undefined) this.#log.active.stageAborted(aborted);
   }
 

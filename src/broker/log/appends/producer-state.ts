@@ -38,7 +38,7 @@ interface MutableEntry {
   leaderEpoch: number;
   /** When its last batch was appended. For a loaded producer, the first expiry check sets this. */
   seenMs: number | undefined;
-  /** Whether its last batch was loaded or replicated, and may thus be much older than `seenMs`. */
+  /** Whether its last batch was loaded, or copied after its commit, and may thus be much older than `seenMs`. */
   isReplayed: boolean;
 }
 
@@ -68,6 +68,8 @@ export class ProducerState {
   /** The offset up to which the log has been applied to this producer state, exclusive. */
   #endOffset = 0;
   #restoredOffset = 0;
+  /** A lower bound of the producers' `seenMs`, which spares `forgetIdle` a search that would find none. */
+  #earliestSeenMs = Number.NEGATIVE_INFINITY;
 
   constructor(topicPartition: TopicPartition, limit = new ProducerLimit()) {
     this.limit = limit;
@@ -122,6 +124,7 @@ export class ProducerState {
     for (const entry of entries) {
       if (isRetiredProducerId(entry.producerId) && entry.currentTransactionFirstOffset < 0) continue;
       Object.assign(this.#entry(entry.producerId), entry, { batches: [...entry.batches], recalledBatches: NO_BATCHES });
+      this.#earliestSeenMs = Number.NEGATIVE_INFINITY;
       const { currentTransactionFirstOffset } = entry;
       if (currentTransactionFirstOffset >= 0) this.#ongoing.set(currentTransactionFirstOffset, entry.producerId);
     }
@@ -198,7 +201,7 @@ export class ProducerState {
    * final.
    * @param transactionVersion as in `TransactionRules`
    * @param appendedMs the current time, unless the batch is read back from the log
-   * @param isReplayed false if the batch has just arrived from its writer
+   * @param isReplayed false if the batch's writer is still waiting for the response
    * @returns the transaction that the batch aborted, if any, so that it can be added to the transaction index
    */
   apply(
@@ -227,6 +230,7 @@ export class ProducerState {
     entry.batches.push({ lastSequence, lastOffset, offsetDelta: lastOffset - baseOffset, timestamp: maxTimestamp });
     entry.lastTimestamp = maxTimestamp;
     entry.seenMs = appendedMs;
+    this.#earliestSeenMs = Math.min(this.#earliestSeenMs, appendedMs ?? Number.NEGATIVE_INFINITY);
     entry.isReplayed = isReplayed;
     if (batch.isTransactional && entry.currentTransactionFirstOffset < 0) {
       entry.currentTransactionFirstOffset = baseOffset;
@@ -283,24 +287,32 @@ export class ProducerState {
 
   /** Forgets the producers that have no open transaction, and have not been seen for `idleMs`. */
   forgetIdle(nowMs: number, idleMs: number, maxTimestamp = Number.POSITIVE_INFINITY): void {
+    if (nowMs - this.#earliestSeenMs < idleMs) return;
+    this.#earliestSeenMs = nowMs;
     for (const entry of this.#producers.values()) {
       entry.seenMs ??= nowMs;
-      if (entry.currentTransactionFirstOffset >= 0 || nowMs - entry.seenMs < idleMs) continue;
-      if (entry.lastTimestamp <= maxTimestamp) this.#producers.delete(integerKey(entry.producerId));
+      const isIdle = entry.currentTransactionFirstOffset < 0 && nowMs - entry.seenMs >= idleMs;
+      if (isIdle && entry.lastTimestamp <= maxTimestamp) this.#producers.delete(integerKey(entry.producerId));
+      else this.#earliestSeenMs = Math.min(this.#earliestSeenMs, entry.seenMs);
     }
   }
 
   /**
    * Of the producers without an open transaction, keeps only the `keptCount` that come last in the log.
-   * @param maxTimestamp if set, a producer is forgotten only if it was replayed, and has no later timestamp
+   * @param maxTimestamp if set, a producer is forgotten only if it was replayed, and has no later timestamp. The batches
+   * after that of a recent producer are recent too, whatever their timestamps are.
    */
   forgetEarliest(keptCount: number, maxTimestamp?: number): void {
     if (this.size <= keptCount) return;
+    const isOld = (entry: MutableEntry): boolean =>
+      maxTimestamp === undefined || (entry.isReplayed && entry.lastTimestamp <= maxTimestamp);
+    if (!this.#producers.values().some(isOld)) return;
+
     const closed = [...this.#producers.values()].filter((entry) => entry.currentTransactionFirstOffset < 0);
     closed.sort((a, b) => lastOffsetOf(b) - lastOffsetOf(a));
-    for (const { producerId, isReplayed, lastTimestamp } of closed.slice(keptCount)) {
-      const isForgotten = maxTimestamp === undefined || (isReplayed && lastTimestamp <= maxTimestamp);
-      if (isForgotten) this.#producers.delete(integerKey(producerId));
+    for (const entry of closed.slice(keptCount).reverse()) {
+      if (isOld(entry)) this.#producers.delete(integerKey(entry.producerId));
+      else if (entry.batches.length > 0) return;
     }
   }
 

@@ -94,7 +94,12 @@ export class CopyOutdated extends Error {
 }
 
 /** Appends the batches that another log returned for a read at the end of `copy`. The first may start before that. */
-export async function appendCopied(copy: Log, records: Buffer, leaderEpoch?: number): Promise<void> {
+export async function appendCopied(
+  copy: Log,
+  records: Buffer,
+  leaderEpoch?: number,
+  leaderHighWatermark?: number,
+): Promise<void> {
   const [first] = batches(records);
   const offset = copy.logEndOffset;
   let bytes = records;
@@ -108,5 +113,5 @@ export async function appendCopied(copy: Log, records: Buffer, leaderEpoch?: num
       bytes = Buffer.concat([...rest, records.subarray(first.sizeInBytes)]);
     }
   }
-  await copy.appendAsFollower(bytes, leaderEpoch);
+  await copy.appendAsFollower(bytes, leaderEpoch, leaderHighWatermark);
 }
