@@ -164,7 +164,7 @@ const EXPLANATIONS: Readonly<Partial<Record<ErrorName, Explanation>>> = {
   },
   NOT_ENOUGH_REPLICAS: {
     cause: 'The partition has fewer in-sync replicas than min.insync.replicas',
-    fix: () => 'Bring the missing replicas back in sync.',
+    fix: () => 'If replicas are missing, bring them back in sync.',
     commandsFor: () => [suggest('Find them', 'samsa doctor')],
   },
   OUT_OF_ORDER_SEQUENCE_NUMBER: {
