@@ -1,6 +1,8 @@
 /** No group skips the records that take the offsets of lost ones, and nothing is reported without a loss. */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
+import { BatchView, records } from '../../protocol/records/batch.ts';
+import { crc32c } from '../../protocol/records/crc32c.ts';
 import { ACCEPT_LOSS } from '../../protocol/samsa/schema/accept-loss.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
@@ -20,6 +22,8 @@ const SETTINGS = {
   'share.coordinator.state.topic.min.isr': '1',
 };
 const UNCLEAN = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
+/** `TAGS.seenEpoch` as a varint. */
+const SEEN_EPOCH_TAG = Buffer.from([0x90, 0x4e]);
 
 /** Returns the values that the share group receives. It leaves those in `held` unfinished, and accepts the others. */
 function work(world: ObservedCluster, held: readonly string[] = []): Promise<string[]> {
@@ -56,6 +60,26 @@ async function caughtUp(held: readonly string[] = []): Promise<ObservedCluster> 
   return world;
 }
 
+async function acceptLossOfLog(world: ObservedCluster): Promise<void> {
+  const machine = world.machines[0]!;
+  machine.kill();
+  await offline(machine.disk, `${LOG_DIR}/meta.properties`, (disk) => disk.remove(`${LOG_DIR}/orders-0`));
+  world.start(machine);
+  await world.run(SOON_MS);
+  await world.finish((await world.finish(world.client.any())).send(ACCEPT_LOSS, ORDERS));
+  await world.run(1000);
+}
+
+/** Gives each `seenEpoch` field an unknown tag. It is the last field of its record, and has four bytes. */
+function withoutSeenEpochs(batch: Buffer): Buffer {
+  const bytes = Buffer.from(batch);
+  for (const { value } of records(new BatchView(bytes))) {
+    if (value?.subarray(-5 - SEEN_EPOCH_TAG.length, -5).equals(SEEN_EPOCH_TAG)) value[value.length - 6]!++;
+  }
+  bytes.writeUInt32BE(crc32c(bytes.subarray(21)), 17);
+  return bytes;
+}
+
 it.each([
   { held: [], hasElr: true },
   { held: ['a'], hasElr: true },
@@ -67,13 +91,7 @@ it.each([
     const link = await world.finish(world.client.any());
     expect(await world.finish(link.send(api.updateFeatures, { featureUpdates }))).toMatchObject({ errorCode: 0 });
   }
-  const machine = world.machines[0]!;
-  machine.kill();
-  await offline(machine.disk, `${LOG_DIR}/meta.properties`, (disk) => disk.remove(`${LOG_DIR}/orders-0`));
-  world.start(machine);
-  await world.run(SOON_MS);
-  await world.finish((await world.finish(world.client.any())).send(ACCEPT_LOSS, ORDERS));
-  await world.run(1000);
+  await acceptLossOfLog(world);
 
   await world.produce('d', 'e', 'f', 'g');
   expect([await committed(world), await work(world)]).toEqual([0, ['d', 'e', 'f', 'g']]);
@@ -119,6 +137,52 @@ it('a group is rewound if the node that has lost records returns as a durable on
 
   const world = new ObservedCluster(1);
   await world.boot([1], [1], SETTINGS, new Map([[1, disk]]));
+  await world.produce('d', 'e', 'f');
+  expect(await committed(world)).toBe(1);
+});
+
+it('positions that an earlier version has stored without an epoch are rewound after a later loss', async () => {
+  const world = await caughtUp();
+  const machine = world.machines[0]!;
+  await world.finish(world.node(1).broker.stop());
+  machine.kill();
+  await offline(machine.disk, `${LOG_DIR}/meta.properties`, async (disk) => {
+    for (const log of ['__consumer_offsets-0', '__share_group_state-0']) {
+      const batches = intactBatches(disk, log).map((batch) => withoutSeenEpochs(batch.bytes()));
+      await disk.writeFile(`${LOG_DIR}/${log}/${'0'.repeat(20)}.log`, Buffer.concat(batches));
+    }
+  });
+  world.start(machine);
+  await world.run(SOON_MS);
+
+  await acceptLossOfLog(world);
+  await world.produce('d', 'e', 'f', 'g');
+  world.crash(machine, false);
+  await world.run(SOON_MS);
+  expect([await committed(world), await work(world)]).toEqual([0, ['d', 'e', 'f', 'g']]);
+});
+
+it('a group is rewound if a durable broker starts from an old copy of its disk', async () => {
+  const world = await ObservedCluster.start([2], SETTINGS);
+  const machine = world.machines[1]!;
+  await world.produce('a');
+  await world.finish(world.node(2).broker.stop());
+  machine.kill();
+  const copy = new MemoryFileSystem({ now: () => 0 });
+  copy.copyFrom(machine.disk);
+  // Only broker 1 is up, so it becomes the coordinator.
+  await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 1 }]));
+  world.start(machine);
+  await world.untilIsr(1);
+  await world.run(1000);
+  await world.produce('b', 'c');
+  await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 3 }]));
+
+  await world.kill(2);
+  machine.disk.copyFrom(copy);
+  world.start(machine);
+  await world.untilIsr(1);
+  await world.run(1000);
   await world.produce('d', 'e', 'f');
   expect(await committed(world)).toBe(1);
 });

@@ -167,6 +167,10 @@ export class Log {
     return this.#options.wasDurable === true;
   }
 
+  get wasCleanlyClosed(): boolean {
+    return this.#options.wasCleanlyClosed === true;
+  }
+
   get highWatermark(): number {
     return this.#state.highWatermark;
   }

@@ -58,7 +58,9 @@ export function leaderlessLogEnds(
     const lastEpoch = endOffset > log.logStartOffset ? log.epochForOffset(endOffset - 1) : undefined;
     const epochs = log.leaderEpochs.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
     const isDamaged = log.damagedFrom !== undefined;
-    const isDurable = isDurableUpTo(log, endOffset);
+    // After a graceful shutdown, the last leader is an eligible replica, unless it has started from an old copy.
+    const mayBeOldCopy = log.wasCleanlyClosed && registration.isr.length === 0;
+    const isDurable = isDurableUpTo(log, endOffset) && !mayBeOldCopy;
     ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset, epochs, isDamaged, isDurable });
   }
   return ends;

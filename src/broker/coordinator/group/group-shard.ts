@@ -16,10 +16,10 @@ import {
 import { GroupState, type GroupStateOptions, type GroupWrite, type SavedGroup } from './group-state.ts';
 import { ModernGroup } from './modern/modern-group.ts';
 import { groupTypeOf, type ModernRecord } from './modern/modern-records.ts';
-import { currentEpoch } from './offsets/commit-offsets.ts';
 import { deleteOrphanedOffsets } from './offsets/delete-offsets.ts';
 import type { CommittedOffset } from './offsets/offset-store.ts';
 import { isMirrorTopic, renewOffsets } from './offsets/renew-offsets.ts';
+import { storeMissingEpochs } from './offsets/rewind-offsets.ts';
 import { shareSessions } from './share/heartbeat.ts';
 import { ShareGroup } from './share/share-group.ts';
 import { streamsSessions } from './streams/leave.ts';
@@ -80,6 +80,7 @@ export class GroupShard implements Shard<GroupRecord> {
     renewOffsets(this.state);
     if (this.state.offsets.groupIds().size > 0) {
       this.state.timers.schedule('delete-orphaned-offsets', 0, () => deleteOrphanedOffsets(this.state), RETRY_MS);
+      this.state.timers.schedule('store-missing-epochs', 0, () => storeMissingEpochs(this.state), RETRY_MS);
     }
   }
 
@@ -128,12 +129,8 @@ export class GroupShard implements Shard<GroupRecord> {
 
   #replayOffset(offset: Offset, producerId: number, record: OffsetCommitRecord): void {
     const { groups, offsets } = this.state;
-    const { key, value } = record;
-    const { group: groupId } = key;
-    // Records of Apache Kafka, and those in older formats, may have no epoch.
-    const lacksEpoch = value !== null && value.seenEpoch < 0 && value.leaderEpoch < 0;
-    const stamped = lacksEpoch ? { ...record, value: { ...value, seenEpoch: currentEpoch(this.state, key) } } : record;
-    offsets.replay(offset, producerId, stamped);
+    const { group: groupId } = record.key;
+    offsets.replay(offset, producerId, record);
     // Create the group if necessary. A group whose consumers use manual assignment has only offset records and no group
     // record.
     if (record.value !== null && !groups.has(groupId)) groups.set(groupId, { type: 'classic', metadata: null });

@@ -1,9 +1,12 @@
+import type { Decision } from '../runtime/decision.ts';
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
 import { type Offset, TimelineMap } from '../runtime/timeline.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import { type SharePartitionKey, UNINITIALIZED } from './persister.ts';
 import type { ShareRecord, ShareSnapshot, ShareUpdate } from './share-records.ts';
 import { combineBatches } from './state-batches.ts';
+
+const RETRY_MS = 10_000;
 
 export interface StoredState {
   readonly key: SharePartitionKey;
@@ -47,10 +50,12 @@ export class ShareShard implements Shard<ShareRecord> {
   readonly partition: number;
   /** The state of each share partition, keyed by its coordinator key. */
   readonly states: TimelineMap<string, StoredState>;
+  readonly #ports: ShardPorts<ShareRecord>;
 
-  constructor({ partition, registry }: ShardPorts<ShareRecord>) {
-    this.partition = partition.partition;
-    this.states = new TimelineMap(registry);
+  constructor(ports: ShardPorts<ShareRecord>) {
+    this.partition = ports.partition.partition;
+    this.states = new TimelineMap(ports.registry);
+    this.#ports = ports;
   }
 
   replay(offset: Offset, _producerId: number, { kind, key, value }: ShareRecord): void {
@@ -88,9 +93,26 @@ export class ShareShard implements Shard<ShareRecord> {
     this.states.set(name, after);
   }
 
+  onLoaded(): void {
+    if (this.states.isEmpty()) return;
+    this.#ports.timers.schedule('store-missing-epochs', 0, () => this.#storeMissingEpochs(), RETRY_MS);
+  }
+
+  /** Gives the current epoch to the states that were stored without one, so that they are checked after a later loss. */
+  #storeMissingEpochs(): Decision<ShareRecord, void> {
+    const { topicsById } = this.#ports.image();
+    const records: ShareRecord[] = [];
+    for (const { key, state, seenEpoch } of this.states.values()) {
+      const partition = topicsById.get(key.topicId)?.partitions.get(key.partition);
+      if (seenEpoch >= 0 || partition === undefined) continue;
+      const value = { ...state, snapshotEpoch: state.snapshotEpoch + 1, seenEpoch: partition.leaderEpoch };
+      records.push({ kind: 'snapshot', key, value });
+    }
+    return { records, response: undefined, isDivisible: true };
+  }
+
   // These methods do nothing, because share state records are never transactional, and the shard has no waiting requests.
   replayEndTransaction(): void {}
-  onLoaded(): void {}
   onReverted(): void {}
   onStopping(): void {}
   onUnloaded(): void {}

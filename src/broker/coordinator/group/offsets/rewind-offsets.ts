@@ -1,6 +1,7 @@
 import type { Position, Rewind } from '../../lost-offsets.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
+import { currentEpoch } from './commit-offsets.ts';
 import { storedValue } from './offset-store.ts';
 
 /** Lowers an offset to the end of its epoch. The leader epoch of a lost record no longer describes the position. */
@@ -18,6 +19,19 @@ export function rewindOffsets(state: GroupState, checked: ReadonlyMap<Position, 
     if (state.offsets.hasPending(groupId, topic, partition)) continue;
     const value = storedValue({ ...rewound(committed, rewind), seenEpoch: rewind.lossEpoch });
     records.push({ kind: 'offsetCommit', key: { group: groupId, topic, partition }, value });
+  }
+  return { records, response: undefined, isDivisible: true };
+}
+
+/** Gives the current epoch to the offsets that were stored without one, so that they are checked after a later loss. */
+export function storeMissingEpochs(state: GroupState): GroupWrite<void> {
+  const records: GroupRecord[] = [];
+  for (const group of state.offsets.groupIds()) {
+    for (const [topic, partition, committed] of state.offsets.partitionsOf(group)) {
+      if (committed.seenEpoch >= 0 || state.offsets.hasPending(group, topic, partition)) continue;
+      const value = storedValue({ ...committed, seenEpoch: currentEpoch(state, { topic, partition }) });
+      if (value.seenEpoch >= 0) records.push({ kind: 'offsetCommit', key: { group, topic, partition }, value });
+    }
   }
   return { records, response: undefined, isDivisible: true };
 }
