@@ -11,7 +11,7 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { committedOffsets } from '../../client/groups/committed-offsets.ts';
 import { findGroup, listGroups } from '../../client/groups/groups.ts';
 import { alterConfigs, type ConfigChange } from '../../client/resources/configs.ts';
-import { CONFIG_OF } from '../../client/share/queue-settings.ts';
+import { CONFIG_OF, declaredQueues } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { someOf } from '../../common/text/wording.ts';
@@ -66,7 +66,10 @@ export async function syncGroups(
   const { source, destination, ledger, topics, notes } = sync;
   const offsets = await readGroupOffsets(source, topics, (sentence) => notes.push(sentence));
   const localOffsets = await readGroupOffsets(destination, sync.localTopics);
-  const groups = new Set(offsets.map(({ group }) => group));
+  const listed = await listGroups(source);
+  // A queue that awaits its first worker has no offsets, and belongs to the topic with its name.
+  const declared = (await declaredQueues(source, listed)).filter((name) => topics.has(name));
+  const groups = new Set([...offsets.map(({ group }) => group), ...declared]);
   const shared = new Set(localOffsets.filter(({ topic }) => !sync.ownTopics.has(topic)).map(({ group }) => group));
   // Warn if a local group uses a retry or dead-letter topic that the mirror had created earlier (ADR 0130).
   const claimed = [...shared].filter(
@@ -77,8 +80,14 @@ export async function syncGroups(
       `the source supplies the retry or dead-letter topic of groups that also consume this cluster's own topics; unless you trust it, use other group IDs for ${someOf(claimed)}`,
     );
   }
+  // Classic groups have no configs, and clusters that have only classic groups reject the request.
+  const configurable = listed.filter(({ groupId, type }) => type !== 'classic' && groups.has(groupId));
   // Configs come first, so that a queue never exists without its isolation level.
-  const configs = await syncConfigs(sync, groups, shared);
+  const configs = await syncConfigs(
+    sync,
+    new Set([...configurable.map(({ groupId }) => groupId), ...declared]),
+    shared,
+  );
   for (const sentence of incompleteQueues(offsets, configs, sync.isLeftOut)) notes.push(sentence);
   await deleteVanished(sync, offsets, localOffsets);
 
@@ -195,8 +204,6 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
   const { source, destination, ledger, notes } = sync;
   const found: GroupConfigs[] = [];
   const hidden: string[] = [];
-  // Classic groups have no configs, and clusters that have only classic groups reject the request.
-  const listed = groups.size === 0 ? [] : (await listGroups(source)).filter(({ type }) => type !== 'classic');
 
   const attempt = (group: string, step: () => Promise<unknown>) =>
     step().catch((failure: unknown) => {
@@ -206,7 +213,7 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
     });
 
   // Read the source first, so that the local members and configs are still current when the changes are applied.
-  for (const group of new Set(listed.map(({ groupId }) => groupId).filter((id) => groups.has(id)))) {
+  for (const group of groups) {
     await attempt(group, async () => {
       const configs = await configsOfGroup(source, group);
       found.push(withKnownConfigs({ group, configs }, (sentence) => notes.push(sentence)));

@@ -7,6 +7,7 @@ import { addAcls } from '../../../src/admin/copy/acls.ts';
 import { readTopics } from '../../../src/admin/copy/topics.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
 import { ensureTopic } from '../../../src/client/resources/topics.ts';
+import { declaredQueues } from '../../../src/client/share/queue-settings.ts';
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts';
 import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
@@ -59,6 +60,19 @@ describe.each(['restore', 'mirror'] as const)('after a %s', (how) => {
       ['dlq.jobs', undefined],
       ['jobs', undefined],
     ]);
+  });
+
+  it('a queue that awaits its first worker is still a queue, whose jobs do not expire', async () => {
+    const world = new Sites(1);
+    const old = await world.open();
+    const fresh = await world.open();
+    await world.finish(ensureTopic(old.cluster, { name: 'jobs', numPartitions: 1 }));
+    await world.finish(old.jobs.add('waiting'));
+    await world.move(how, old, fresh);
+    expect(await world.finish(declaredQueues(fresh.cluster, []))).toEqual(['jobs']);
+    const [topic] = await world.finish(readTopics(fresh.cluster, (name) => name === 'jobs'));
+    expect(topic!.configs).not.toHaveProperty(['retention.ms']);
+    expect(await world.work(fresh)).toEqual(['waiting']);
   });
 
   it('finished jobs do not run again, even behind an unfinished one', async () => {
