@@ -50,6 +50,8 @@ export const TAGS = {
   isLossless: 10_000,
   // OffsetCommitValue, ShareSnapshotValue and ShareUpdateValue
   seenEpoch: 10_000,
+  // The state batches of share groups
+  isMoving: 10_000,
 } as const;
 
 export const FIRST_SAMSA_TAG = 10_000;

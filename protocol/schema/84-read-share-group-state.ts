@@ -1,5 +1,5 @@
-import { shareStateQuery } from './structs.ts';
-import { api, array, int8, int16, int32, int64, string, uuid } from './table.ts';
+import { shareStateQuery, stateBatch } from './structs.ts';
+import { api, array, int16, int32, int64, string, uuid } from './table.ts';
 
 export const READ_SHARE_GROUP_STATE = api({
   name: 'ReadShareGroupState',
@@ -17,12 +17,7 @@ export const READ_SHARE_GROUP_STATE = api({
         errorMessage: string('0+', { nullable: '0+', default: null }),
         stateEpoch: int32('0+'),
         startOffset: int64('0+'),
-        stateBatches: array('0+', {
-          firstOffset: int64('0+'),
-          lastOffset: int64('0+'),
-          deliveryState: int8('0+'),
-          deliveryCount: int16('0+'),
-        }),
+        stateBatches: array('0+', stateBatch),
       }),
     }),
   },

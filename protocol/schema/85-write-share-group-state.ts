@@ -1,5 +1,5 @@
-import { shareStateResults } from './structs.ts';
-import { api, array, int8, int16, int32, int64, string, uuid } from './table.ts';
+import { shareStateResults, stateBatch } from './structs.ts';
+import { api, array, int32, int64, string, uuid } from './table.ts';
 
 export const WRITE_SHARE_GROUP_STATE = api({
   name: 'WriteShareGroupState',
@@ -17,12 +17,7 @@ export const WRITE_SHARE_GROUP_STATE = api({
         leaderEpoch: int32('0+'),
         startOffset: int64('0+'),
         deliveryCompleteCount: int32('1+', { default: -1, ignorable: true }),
-        stateBatches: array('0+', {
-          firstOffset: int64('0+'),
-          lastOffset: int64('0+'),
-          deliveryState: int8('0+'),
-          deliveryCount: int16('0+'),
-        }),
+        stateBatches: array('0+', stateBatch),
       }),
     }),
   },

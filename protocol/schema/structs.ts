@@ -154,6 +154,16 @@ export const describedAssignment = {
   topicPartitions: array('0+', namedTopicPartitions),
 } as const satisfies Fields;
 
+/** The stored state of consecutive records in a share partition. */
+export const stateBatch = {
+  firstOffset: int64('0+'),
+  lastOffset: int64('0+'),
+  deliveryState: int8('0+'),
+  deliveryCount: int16('0+'),
+  /** Samsa extension. The records' next delivery has failed, and their retries may have been scheduled (ADR 0098). */
+  isMoving: bool('0+', { tagged: '0+', tag: TAGS.isMoving, default: false, ignorable: true }),
+} as const satisfies Fields;
+
 /**
  * A Samsa extension with the state of the records from the start offset onwards, as in `__share_group_state`. It lets a
  * copy of a queue skip the finished records behind an unfinished one (ADR 0130).

@@ -1,13 +1,7 @@
 /** The keys and values of __share_group_state. `apiKey` is the record type. */
 import { TAGS } from '../../samsa/tags.ts';
-import { array, type Fields, int8, int16, int32, int64, message, string, uuid } from '../table.ts';
-
-const stateBatch = {
-  firstOffset: int64('0+'),
-  lastOffset: int64('0+'),
-  deliveryState: int8('0+'),
-  deliveryCount: int16('0+'),
-} as const satisfies Fields;
+import { stateBatch } from '../structs.ts';
+import { array, int32, int64, message, string, uuid } from '../table.ts';
 
 export const shareSnapshotKey = message({
   name: 'ShareSnapshotKey',

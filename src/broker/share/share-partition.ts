@@ -21,6 +21,7 @@ import {
   RecordState,
   type Run,
   sizeOf,
+  storedStateOf,
   Window,
 } from './window.ts';
 
@@ -604,12 +605,7 @@ export class SharePartition {
         leaderEpoch: this.#leaderEpoch,
         startOffset,
         deliveryCompleteCount: Math.min(completeCount, MAX_COMPLETE_COUNT),
-        stateBatches: runs.map(({ firstOffset, lastOffset, nextState, deliveryState, deliveryCount }) => ({
-          firstOffset,
-          lastOffset,
-          deliveryState: nextState ?? deliveryState,
-          deliveryCount,
-        })),
+        stateBatches: runs.map(storedStateOf),
       });
       if (window === this.#window) this.#storedStartOffset = Math.max(this.#storedStartOffset, startOffset);
     } catch (thrown) {

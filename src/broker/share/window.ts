@@ -19,7 +19,7 @@ export interface OffsetRange {
   readonly lastOffset: number;
 }
 
-export interface Run extends StateBatch {
+export interface Run extends Omit<StateBatch, 'isMoving'> {
   /** The ID of the member that holds the lock, or an empty string if no member does. */
   readonly memberId: string;
   /** The monotonic time at which the lock or redelivery delay expires; `NEVER` if there is neither. */
@@ -57,6 +57,16 @@ export function isComplete(state: number): boolean {
 /** Whether the leader itself holds the records, until it knows whether their retries are stored (ADR 0098). */
 export function isMoving({ deliveryState, memberId }: Run): boolean {
   return deliveryState === ACQUIRED && memberId === '';
+}
+
+/**
+ * The state to store for a run. A move is stored as the state before the failed delivery, with a mark. Any outcome
+ * supersedes that, and Apache Kafka, which would hold an acquired record forever, delivers the record again.
+ */
+export function storedStateOf({ firstOffset, lastOffset, nextState, deliveryState, deliveryCount }: Run): StateBatch {
+  return nextState === ACQUIRED
+    ? { firstOffset, lastOffset, deliveryState: AVAILABLE, deliveryCount: deliveryCount - 1, isMoving: true }
+    : { firstOffset, lastOffset, deliveryState: nextState ?? deliveryState, deliveryCount };
 }
 
 /** A copy of the run in the given state, with its lock cleared. */
@@ -99,10 +109,12 @@ export class Window {
     this.#startOffset = startOffset;
     const runs: Run[] = [];
     let next = startOffset;
-    for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stored) {
+    for (const { firstOffset, lastOffset, deliveryState, deliveryCount, isMoving } of stored) {
       if (lastOffset < next) continue;
       if (firstOffset > next) runs.push(newRun({ firstOffset: next, lastOffset: firstOffset - 1 }, AVAILABLE, 0));
-      runs.push(newRun({ firstOffset: Math.max(firstOffset, next), lastOffset }, deliveryState, deliveryCount));
+      const batch = { firstOffset: Math.max(firstOffset, next), lastOffset };
+      const state = deliveryState === ACQUIRED ? AVAILABLE : deliveryState;
+      runs.push(isMoving ? newRun(batch, ACQUIRED, deliveryCount + 1) : newRun(batch, state, deliveryCount));
       next = lastOffset + 1;
     }
     this.#adopt(runs);

@@ -126,6 +126,7 @@ function decoded(message: Message, version: number, reader: Reader): { [name: st
   const json = javaJson(message, version, codec(message, version, { exact: true }).decode(reader));
   // Kafka's tool does not know Samsa's tagged fields.
   for (const name of Object.keys(json)) if (message.fields[name]!.options.tag! >= FIRST_SAMSA_TAG) delete json[name];
+  for (const batch of (json.stateBatches ?? []) as (typeof json)[]) delete batch.isMoving;
   return json;
 }
 

@@ -1,5 +1,8 @@
 import { once } from 'node:events';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
+import { combineBatches } from '../../../src/broker/coordinator/share/state-batches.ts';
+import { RecordState } from '../../../src/broker/share/window.ts';
 import { type EmbeddedBroker, type Queue, Retry, startBroker } from '../../../src/index.ts';
 
 const HOUR_MS = 3_600_000;
@@ -110,4 +113,20 @@ test('a retry that the broker refuses is redelivered with a warning, and does no
   expect(message.text()).toBe('refused');
   expect(warnings).toEqual([expect.stringMatching(/^cannot write a retry .*samsa.scheduler.max.delay.ms/)]);
   await expect.poll(() => jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 1, dead: 0 });
+});
+
+test('a refused retry leaves the job stored as available, and Apache Kafka could deliver it at any moment', async () => {
+  const write = vi.spyOn(ClusterPersister.prototype, 'write');
+  onTestFinished(() => write.mockRestore());
+  const jobs = broker.queue('jobs', { retryDelayMs: HOUR_MS });
+  await jobs.add('refused');
+  const worker = jobs.process(() => Promise.reject(new Retry('later', { delayMs: 10 ** 14 })));
+  worker.on('warning', () => {});
+  await once(worker, 'failed');
+
+  const written = write.mock.calls.flatMap(([, { stateBatches }]) => stateBatches);
+  expect(written.map(({ deliveryState }) => deliveryState)).not.toContain(RecordState.ACQUIRED);
+  expect(combineBatches(written, 0)).toEqual([
+    { firstOffset: 0, lastOffset: 0, deliveryState: RecordState.AVAILABLE, deliveryCount: 1 },
+  ]);
 });

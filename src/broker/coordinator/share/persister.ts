@@ -20,6 +20,8 @@ export interface StateBatch {
    */
   readonly deliveryState: number;
   readonly deliveryCount: number;
+  /** Marks available records whose next delivery has failed, and whose retries may have been scheduled (ADR 0098). */
+  readonly isMoving?: boolean;
 }
 
 /**

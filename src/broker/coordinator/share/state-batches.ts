@@ -29,17 +29,17 @@ export function combineBatches(batches: readonly StateBatch[], startOffset: numb
 /** Appends a non-empty offset range with the delivery state of `like`, merging it into the last batch if possible. */
 function append(combined: StateBatch[], like: StateBatch, firstOffset: number, lastOffset: number): void {
   if (firstOffset > lastOffset) return;
-  const { deliveryState, deliveryCount } = like;
   const last = combined.at(-1);
   assert(last === undefined || last.lastOffset < firstOffset, 'combined batches are sorted and do not overlap');
   if (last?.lastOffset === firstOffset - 1 && compareDeliveries(last, like) === 0) {
-    combined[combined.length - 1] = { firstOffset: last.firstOffset, lastOffset, deliveryState, deliveryCount };
+    combined[combined.length - 1] = { ...last, lastOffset };
   } else if (like.firstOffset === firstOffset && like.lastOffset === lastOffset) combined.push(like);
-  else combined.push({ firstOffset, lastOffset, deliveryState, deliveryCount });
+  else combined.push({ ...like, firstOffset, lastOffset });
 }
 
 function compareDeliveries(a: StateBatch, b: StateBatch): number {
-  return a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState;
+  const moving = Number(a.isMoving === true) - Number(b.isMoving === true);
+  return a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState || moving;
 }
 
 interface Progress {

@@ -68,7 +68,9 @@ async function start(writer = new PrunedLog(), topics: Record<string, number[]> 
   });
   await coordinator.elect(0, 0);
   const acknowledge = (offset: number, key = busy) => {
-    const stateBatches = [{ firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1 }];
+    const stateBatches = [
+      { firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1, isMoving: false },
+    ];
     return coordinator.write(key, {
       stateEpoch: 1,
       leaderEpoch: 0,
@@ -83,7 +85,7 @@ async function start(writer = new PrunedLog(), topics: Record<string, number[]> 
 const acknowledgedUpTo = (lastOffset: number) => ({
   stateEpoch: 1,
   startOffset: 0,
-  stateBatches: [{ firstOffset: 1, lastOffset, deliveryState: 2, deliveryCount: 1 }],
+  stateBatches: [{ firstOffset: 1, lastOffset, deliveryState: 2, deliveryCount: 1, isMoving: false }],
 });
 
 it('a read is retried while the coordinator has yet to learn of a loss that the leader knows', async () => {
