@@ -1,6 +1,6 @@
 /**
  * Whatever a client can create has a limit (ADR 0078). Each API is called with ever new IDs, on a broker with the limits
- * of a tiny heap. The heap must stop growing.
+ * of a tiny heap. The heap must stop growing, unless the API has a listed reason.
  */
 import { randomBytes } from 'node:crypto';
 import { getHeapSpaceStatistics } from 'node:v8';
@@ -8,6 +8,9 @@ import { expect, test } from 'vitest';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../protocol/schema/76-share-group-heartbeat.ts';
 import { SHARE_FETCH } from '../../protocol/schema/78-share-fetch.ts';
+import { type Fields, inVersions } from '../../protocol/schema/table.ts';
+import { servedApis } from '../../src/broker/dispatch/dispatcher.ts';
+import { brokerHandlers } from '../../src/broker/handlers/table.ts';
 import type { LimitName } from '../../src/common/metrics/limits.ts';
 import * as api from '../support/apis.ts';
 import { collectGarbage } from '../support/garbage.ts';
@@ -21,6 +24,26 @@ const SMALL_LIMITS = {
   'samsa.scheduler.max.messages': '200',
   'max.incremental.fetch.session.cache.slots': '100',
   'group.share.max.share.sessions': '200',
+};
+
+const ADMINISTERED = 'only an administrator creates it, and it must never expire';
+const FROM_BROKERS = 'only brokers send it, on behalf of state that has a limit';
+/**
+ * The APIs whose state has no limit, and why. Besides these, a group's members have no limit by default, as in Kafka,
+ * because each lasts only as long as its heartbeats.
+ */
+const UNLIMITED: Readonly<Record<string, string>> = {
+  CreateTopics: ADMINISTERED,
+  CreatePartitions: ADMINISTERED,
+  CreateAcls: ADMINISTERED,
+  AlterConfigs: ADMINISTERED,
+  IncrementalAlterConfigs: ADMINISTERED,
+  AlterClientQuotas: ADMINISTERED,
+  AlterUserScramCredentials: ADMINISTERED,
+  CreateDelegationToken: 'an administrator must enable tokens, and each expires',
+  WriteTxnMarkers: FROM_BROKERS,
+  InitializeShareGroupState: FROM_BROKERS,
+  WriteShareGroupState: FROM_BROKERS,
 };
 
 /** Sends requests with IDs that the broker has never seen. */
@@ -113,6 +136,20 @@ function newUuid(): string {
   return randomBytes(16).toString('base64url');
 }
 
+/** A request in which each name and ID is new, and each array has one element. */
+function bodyOf(fields: Fields, version: number, id: number): object {
+  const newValue = (kind: string | Fields | undefined): unknown => {
+    if (typeof kind === 'object') return bodyOf(kind, version, id);
+    return { string: `name-${id}`, uuid: newUuid(), int64: id }[kind ?? ''];
+  };
+  const entries = Object.entries(fields).flatMap(([name, { kind, versions, element, fields: nested }]) => {
+    const value = newValue(kind === 'array' ? element : (nested ?? kind));
+    if (value === undefined || !inVersions(versions, version)) return [];
+    return [[name, kind === 'array' ? [value] : value]];
+  });
+  return { ...Object.fromEntries(entries), ...('acks' in fields && { acks: 1 }) };
+}
+
 async function heapBytes(): Promise<number> {
   await collectGarbage();
   // The other spaces hold compiled code, which keeps changing.
@@ -163,6 +200,30 @@ test.each(STATEFUL)('the memory of %s has a limit', async (_state, limit, drive)
     .map(({ samples }) => [...samples].find(({ labels }) => labels?.limit === limit)!.value);
   // This shows that the requests have created state. One client gets only a share of some limits.
   expect(used).toBeGreaterThan(max! / 4);
+});
+
+test('no API keeps ever new names and IDs, unless it has a listed reason', { tags: ['long'] }, async () => {
+  const { client } = await start();
+  const names = brokerHandlers.map(({ request }) => request.name.replace(/Request$/, ''));
+  expect(names).toEqual(expect.arrayContaining(Object.keys(UNLIMITED)));
+  const served = servedApis(brokerHandlers);
+  const driven = brokerHandlers.filter((_, at) => !(names[at]! in UNLIMITED));
+
+  const callAll = (id: number) =>
+    Promise.all(
+      driven.map(({ request, response }) => {
+        const version = served.find(({ apiKey }) => apiKey === request.apiKey)!.maxVersion;
+        return client.request([request, response], version, bodyOf(request.fields, version, id), `client-${id}`);
+      }),
+    );
+
+  expect(await levelsOff(callAll, 200, 3000)).toBe(true);
+});
+
+test('the memory of telemetry instances has a limit', { tags: ['long'] }, async () => {
+  const { client } = await start();
+
+  expect(await levelsOff(() => client.request(api.getTelemetrySubscriptions, 0, {}), 2000, 30_000)).toBe(true);
 });
 
 test('the check fails for state without a limit', async () => {
