@@ -9,6 +9,9 @@ test.each([
   [500, null, null, null],
   [500, 5, 0, 'no recent commits'],
   [500, 100, 92, 'keeping up'],
+  // A record has just arrived in a quiet topic.
+  [1, 0.05, 0.03, null],
+  [1, 0.02, 0.02, null],
   [4700, 20, 2, 'falling behind'],
   [4700, 20, 21, 'not catching up'],
   [4800, 20, 40, 'catches up in 4 minutes'],

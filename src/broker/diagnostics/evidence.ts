@@ -4,6 +4,7 @@
  */
 import type { ErrorName } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { RisingLag } from '../lag/rising-lag.ts';
 import type { AccessDecision } from '../security/authorizer.ts';
 import type { Sender } from './libraries.ts';
 
@@ -250,19 +251,6 @@ export interface DeletedJobs extends TopicPartition {
   readonly groupId: string;
   readonly kind: string;
   readonly count: number;
-}
-
-/** A topic in which a group commits, but its lag has risen for minutes. */
-export interface RisingLag {
-  readonly groupId: string;
-  readonly isShare: boolean;
-  readonly members: number;
-  readonly topic: string;
-  /** By partition. */
-  readonly lags: readonly number[];
-  readonly forMs: number;
-  readonly inPerSecond: number;
-  readonly outPerSecond: number;
 }
 
 export interface Evidence {

@@ -27,6 +27,7 @@ import type { Requester } from '../../common/platform/workers/executor.ts';
 import type { Isolation } from '../log/log.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
+import { isProvenBroker } from './access/broker-identity.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
@@ -136,7 +137,8 @@ export const listOffsets = handler({
 /** A replica sees offsets that are not committed yet, so only brokers may ask as one. */
 function checkAccess(replicaId: number, topic: string, context: RequestContext, broker: BrokerContext): void {
   if (replicaId === CONSUMER_REPLICA_ID) {
-    checkTopicAccess(broker, context, AclOperation.DESCRIBE, topic);
+    // A coordinator needs the high watermark for the lag of its groups, and brokers need no ACLs for topics.
+    if (!isProvenBroker(broker, context, null)) checkTopicAccess(broker, context, AclOperation.DESCRIBE, topic);
   } else if (!mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION)) {
     throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'listing offsets as a replica needs CLUSTER_ACTION');
   }

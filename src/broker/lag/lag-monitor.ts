@@ -10,7 +10,7 @@ import { LagHistory, type LagSeries, type Rates, UNKNOWN_RATES } from './lag-his
 import { type GroupLag, LagMeter, totalsOf } from './lag-meter.ts';
 import { NextRecords } from './next-records.ts';
 import type { LagPorts } from './ports.ts';
-import { type Rise, riseOf } from './rising-lag.ts';
+import { type RisingLag, riseOf } from './rising-lag.ts';
 import { SAMPLE_MS, ticksBetween } from './series.ts';
 import { TopicTraffic } from './topic-traffic.ts';
 
@@ -29,12 +29,6 @@ interface SampledGroup {
   readonly wasJoined: boolean;
   /** By topic ID. */
   readonly histories: ReadonlyMap<string, LagHistory>;
-}
-
-interface RisingLag extends Rise, Pick<GroupLag, 'groupId' | 'isShare' | 'members'> {
-  readonly topic: string;
-  /** By partition. */
-  readonly lags: readonly number[];
 }
 
 /**
@@ -134,9 +128,10 @@ export class LagMonitor {
     return { groupId, topics: described, history: summed(series) };
   }
 
-  /** The topics in which a group commits, but its lag has risen for minutes. */
+  /** Omits the topics that have been deleted since the last sample, as by the reset of a test broker. */
   rising(): RisingLag[] {
-    return this.#rising.filter(({ groupId }) => this.#isCurrent(groupId));
+    const { topicsById } = this.#ports.image();
+    return this.#rising.filter(({ groupId, topicId }) => this.#isCurrent(groupId) && topicsById.has(topicId));
   }
 
   /**
@@ -195,14 +190,15 @@ export class LagMonitor {
       if (slices.isOver) await slices.pause();
       const histories = new Map<string, LagHistory>();
       for (const each of topics) {
-        const earlier = this.#groups.get(groupId)?.histories.get(each.topicId);
+        const { topic, topicId } = each;
+        const earlier = this.#groups.get(groupId)?.histories.get(topicId);
         const history = earlier === undefined || earlier.isRewoundBy(each) ? new LagHistory() : earlier;
         history.add(tick, monotonicMs, each);
-        histories.set(each.topicId, history);
+        histories.set(topicId, history);
 
         const rise = riseOf(history.series);
         if (rise === undefined) continue;
-        rising.push({ ...rise, groupId, isShare, members, topic: each.topic, lags: history.lags() });
+        rising.push({ ...rise, groupId, isShare, members, topic, topicId, lags: history.lags() });
       }
       groups.set(groupId, { wasJoined, histories });
     }

@@ -2,7 +2,9 @@
  * Decides whether a group's lag keeps rising although it commits. Lag climbs between commits and during bursts, so only
  * its low points count: the lowest lag of each period must exceed that of the period before.
  */
+import { MIN_LAG } from '../../client/groups/outlook.ts';
 import { commitAtOrBefore, currentCommit, type LagSeries, type Rates } from './lag-history.ts';
+import type { GroupLag, TopicLag } from './lag-meter.ts';
 import { SAMPLE_MS } from './series.ts';
 
 /** In samples. The longer periods reveal a consumer that is only a few percent too slow. */
@@ -10,12 +12,20 @@ const PERIODS = [4, 12, 30];
 const MIN_PERIODS = 5;
 /** A period is extended until it includes a commit, so a group that rarely commits needs fewer. */
 const MIN_RISES = 2;
-const MIN_LAG = 100;
 /** With a commit every five seconds, a sample shows up to five seconds of records that the group has already handled. */
 const NOISE_SECONDS = 6;
 
-export interface Rise extends Rates {
+interface Rise extends Rates {
   readonly forMs: number;
+}
+
+/** A topic in which a group commits, but its lag has risen for minutes. */
+export interface RisingLag
+  extends Rise,
+    Pick<GroupLag, 'groupId' | 'isShare' | 'members'>,
+    Omit<TopicLag, 'partitions'> {
+  /** By partition. */
+  readonly lags: readonly number[];
 }
 
 export function riseOf(series: LagSeries): Rise | undefined {

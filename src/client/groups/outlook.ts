@@ -13,6 +13,8 @@ export interface Progress {
 
 export const LAG_ONLY = { ageMs: null, inPerSecond: null, outPerSecond: null };
 
+/** A smaller lag is never called a problem, because a few records decide the rates of a quiet topic. */
+export const MIN_LAG = 100;
 /** Up to this many seconds of traffic are normally waiting for the next commit. */
 const UNCOMMITTED_SECONDS = 15;
 /** Rates that differ by less can be the same rate, measured at different points between two commits. */
@@ -39,9 +41,11 @@ export function outlookOf({ lag, inPerSecond, outPerSecond }: Progress): string 
   if (lag === null || inPerSecond === null || outPerSecond === null) return null;
   if (outPerSecond === 0) return 'no recent commits';
   if (lag <= outPerSecond * UNCOMMITTED_SECONDS) return 'keeping up';
-  if (inPerSecond > outPerSecond * RATE_TOLERANCE) return FALLING_BEHIND;
-  if (outPerSecond <= inPerSecond * RATE_TOLERANCE) return 'not catching up';
-  return `catches up in ${age((1000 * lag) / (outPerSecond - inPerSecond))}`;
+  if (outPerSecond > inPerSecond * RATE_TOLERANCE) {
+    return `catches up in ${age((1000 * lag) / (outPerSecond - inPerSecond))}`;
+  }
+  if (lag < MIN_LAG) return null;
+  return inPerSecond > outPerSecond * RATE_TOLERANCE ? FALLING_BEHIND : 'not catching up';
 }
 
 /** Formats a duration using the largest unit in which its value is at least 2, such as `90 seconds` or `4 minutes`. */

@@ -14,12 +14,11 @@ export async function messageRates(cluster: Cluster): Promise<(topic: string) =>
   return (topic) => reports && sum(byTopic.get(topic) ?? [], 'messagesIn');
 }
 
-/** The last hour, oldest first. A broker that has restarted no longer has its share of the earlier samples. */
+/** The last hour, oldest first. Omits the times for which a broker has no sample, such as those before its start. */
 export async function trafficHistory(cluster: Cluster, topic: string) {
-  const samples = (await reportsOf(cluster, topic))?.flatMap(({ history }) => history) ?? [];
-  const byTime = [...Map.groupBy(samples, ({ timeMs }) => timeMs)].sort(([a], [b]) => a - b);
-  // Some brokers may not have taken the newest sample yet.
-  if (byTime.length > 1 && byTime.at(-1)![1].length < byTime.at(-2)![1].length) byTime.pop();
+  const reports = (await reportsOf(cluster, topic)) ?? [];
+  const samples = reports.flatMap(({ history }) => history);
+  const byTime = [...Map.groupBy(samples, ({ timeMs }) => timeMs)].filter(([, all]) => all.length === reports.length);
   return byTime.map(([timeMs, shares]) => ({
     timeMs,
     messagesIn: sum(shares, 'messagesIn'),

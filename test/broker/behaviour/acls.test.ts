@@ -233,6 +233,19 @@ describe('with an authorizer that denies access by default', () => {
     expect(await listAs(broker.client, 2)).toBe(NONE);
   });
 
+  it('a broker needs only CLUSTER_ACTION to read the end offsets for the lag of its groups', async () => {
+    const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
+    const listAs = async (client: RawClient, clientId: string) =>
+      (await client.request(api.listOffsets, 7, { replicaId: -1, topics }, clientId)).topics[0]?.partitions[0]
+        ?.errorCode;
+    const { client } = await guarded({ ...ADMIN, operation: AclOperation.CLUSTER_ACTION });
+    expect(await listAs(client, 'broker-2')).toBe(NONE);
+    expect(await listAs(client, 'app')).toBe(TOPIC_AUTHORIZATION_FAILED);
+    expect(await listAs((await guarded({ resourceName: 'secret' })).client, 'broker-2')).toBe(
+      TOPIC_AUTHORIZATION_FAILED,
+    );
+  });
+
   it('a client without an ACL cannot use a consumer group', async () => {
     const { client } = await guarded({ resourceType: GROUP, resourceName: 'mine' }, { resourceName: 'orders' });
     const find = await client.request(api.findCoordinator, 4, { coordinatorKeys: ['mine', 'theirs'] });

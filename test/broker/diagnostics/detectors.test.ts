@@ -423,6 +423,7 @@ const MISTAKES: [string, Changes, string][] = [
           isShare: false,
           members: 1,
           topic: 'orders',
+          topicId: '',
           lags: [900, 800],
           forMs: 240_000,
           inPerSecond: 9,

@@ -208,3 +208,36 @@ test('group describe --watch shows new commits until it is stopped', async () =>
   stop.abort();
   expect(await watching).toMatchObject({ code: 0 });
 });
+
+test('a reset of a test broker ends the finding that a group is falling behind', async () => {
+  const broker = await startBroker({ configs, topics: { t: 3 } });
+  onTestFinished(() => broker.close());
+  const { commit } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
+  const codes = async () => (await broker.findings()).map(({ code }) => code);
+  for (let offset = 1; offset <= 60 && !(await codes()).includes('falling-behind'); offset++) {
+    await fill(broker);
+    await commit([0, 1, 2], offset);
+    await broker.clock.advance(10_000);
+  }
+  expect(await codes()).toContain('falling-behind');
+  await broker.reset();
+  expect(await codes()).toEqual([]);
+});
+
+test('the history of a topic omits the time for which a restarted broker has lost its share', async () => {
+  const cluster = await startCluster({ brokers: 3, configs, topics: { t: 3 } });
+  onTestFinished(() => cluster.close());
+  const { get } = interfacesOf(cluster.brokers[0]!.address, cluster.brokers[0]!.httpUrl);
+  const timesAfterSample = async (): Promise<number[]> => {
+    await cluster.clock.advance(10_000);
+    return (await get('/topics/t/history')).history.map(({ timeMs }: { timeMs: number }) => timeMs);
+  };
+  await fill(cluster);
+  await expect.poll(async () => (await timesAfterSample()).length).toBeGreaterThan(2);
+  const stoppedMs = cluster.clock.now();
+  await cluster.stop(3);
+  await cluster.start(3);
+  await cluster.waitFor(async () => (await get('/topics/t')).underReplicated === 0, POLL_TIMEOUT_MS);
+  await expect.poll(timesAfterSample).not.toEqual([]);
+  expect((await timesAfterSample())[0]).toBeGreaterThan(stoppedMs);
+});

@@ -1,8 +1,10 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { suggest } from '../../../common/text/advice.ts';
 import { count, perSecond, shellCommand } from '../../../common/text/wording.ts';
-import type { RisingLag } from '../evidence.ts';
+import type { Evidence } from '../evidence.ts';
 import { type Detection, type Detector, found, seconds } from './detector.ts';
+
+type RisingLag = Evidence['risingLags'][number];
 
 /** The share of a topic's lag from which one partition is the cause. */
 const HOT_SHARE = 0.75;
@@ -38,7 +40,8 @@ function adviceFor({ isShare, members, lags, inPerSecond, outPerSecond }: Rising
   const needed = Math.ceil((members * inPerSecond) / outPerSecond);
   if (isShare) return 'Add workers, or make the handler faster.';
   if (isHot) {
-    return 'Only one member reads a partition. Spread the keys more evenly, or make the handler of that member faster.';
+    const relief = members > 0 && members < lags.length ? ' More members can take over its other partitions.' : '';
+    return `Only one member reads a partition. Spread the keys more evenly, or make the handler of that member faster.${relief}`;
   }
   if (members === 0) return 'Make the handler faster, or spread the partitions over more consumers.';
 
