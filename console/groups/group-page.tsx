@@ -25,6 +25,9 @@ import { MembersTable } from './members-table.tsx';
 import { ResetOffsets, useSeenTopics } from './reset-offsets.tsx';
 
 const REFRESH_MS = 2000;
+const UNKNOWN_TOPICS =
+  'The group has no members, so only the topics in which it has committed are known. ' +
+  'If its consumers read other topics, choose and reset each of them too.';
 
 interface GroupPageProps {
   readonly name: string;
@@ -41,6 +44,7 @@ export function GroupPage({ name }: GroupPageProps) {
   const findings = useFindings({ group: name }, { withOrdinary: true });
   const subscribed = group?.members.flatMap((member) => member.topics) ?? [];
   const topics = useSeenTopics(name, [...subscribed, ...(group?.offsets.map(({ topic }) => topic) ?? [])]);
+  const hasSeenSubscription = useSeenTopics(name, subscribed).length > 0;
   const close = (): void => setDialog(undefined);
   // A queue's offsets say nothing of its retries, and resetting or deleting it has other effects.
   if (group?.type === 'share') return <QueuePage name={name} />;
@@ -90,7 +94,14 @@ export function GroupPage({ name }: GroupPageProps) {
         </section>
       )}
       {dialog === 'reset' && group !== undefined && (
-        <ResetOffsets group={name} members={group.members.length} topics={topics} onClose={close} onDone={reload} />
+        <ResetOffsets
+          group={name}
+          members={group.members.length}
+          topics={topics}
+          note={hasSeenSubscription || group.members.length > 0 ? undefined : UNKNOWN_TOPICS}
+          onClose={close}
+          onDone={reload}
+        />
       )}
       {dialog === 'delete' && (
         <PlanDialog

@@ -26,7 +26,7 @@ interface ResetOffsetsProps {
   readonly members: number;
   /** The topics that the group reads, from `useSeenTopics`. */
   readonly topics: readonly string[];
-  readonly note?: string;
+  readonly note?: string | undefined;
   readonly onClose: () => void;
   readonly onDone: () => void;
 }

@@ -105,6 +105,7 @@ test('a reset applies the offsets of its preview', async () => {
     await button(page, 'Reset offsets').click();
     await page.getByLabel('To', { exact: true }).selectOption('latest');
     await page.getByRole('dialog').getByRole('row', { name: 'moving 0 0 10' }).waitFor();
+    await page.getByText('only the topics in which it has committed are known').waitFor();
     await produce('moving', numbered(90));
     await button(page, 'Reset 1 offset').click();
     await page.getByText('90 offsets behind').waitFor();

@@ -20,7 +20,7 @@ export interface ResetRequest {
 }
 
 export async function prepareReset(cluster: Cluster, groupId: string, { to, selections }: ResetRequest, pins: Pins) {
-  const { members, subscribed, state } = await subscriptionOf(cluster, groupId);
+  const { members, subscribed, state, type } = await subscriptionOf(cluster, groupId);
   // A classic group reports no subscriptions during a rebalance.
   if (selections.length === 0 && members > 0 && state?.endsWith('Rebalance')) {
     throw new KafkaError(
@@ -34,6 +34,8 @@ export async function prepareReset(cluster: Cluster, groupId: string, { to, sele
   const topics = await existingTopics(cluster, [...subscribed, ...pinned]);
   const positions = await positionsOf(cluster, groupId, selections, topics);
   const covered = [...new Set(positions.map(({ topic }) => topic))];
+  // A queue has offsets in every topic that it has been assigned.
+  const mayOmitTopics = selections.length === 0 && members === 0 && type !== 'share';
 
   const resolve = async (cluster: Cluster) => {
     const targets = to instanceof Map ? to : await resolveOffsets(cluster, positions, to);
@@ -66,6 +68,7 @@ export async function prepareReset(cluster: Cluster, groupId: string, { to, sele
         steps: [`Set the offsets of ${count(offsets.length, 'partition')} in ${someOf(covered)}`],
         warnings: [
           ...(members > 0 ? [`The group has ${count(members, 'member')}. Stop them first.`] : []),
+          ...(mayOmitTopics ? [omissionWarning(covered)] : []),
           ...(repeated > 0 ? [`The group reads ${count(repeated, 'offset')} again.`] : []),
         ],
         losses: skipped > 0 ? [`The group skips ${count(skipped, 'offset')}, and never processes their messages.`] : [],
@@ -80,6 +83,13 @@ export async function prepareReset(cluster: Cluster, groupId: string, { to, sele
   };
 }
 
+function omissionWarning(covered: readonly string[]): string {
+  return (
+    `The group has no members, so only the topics in which it has committed are reset: ${someOf(covered)}. ` +
+    'If its consumers read other topics, reset those by name.'
+  );
+}
+
 /** A reset can create a group, even one with an empty ID, and needs no permission to describe the group's other topics. */
 async function subscriptionOf(cluster: Cluster, groupId: string) {
   const group = await findGroup(cluster, groupId).catch((failure: unknown) => {
@@ -89,7 +99,7 @@ async function subscriptionOf(cluster: Cluster, groupId: string) {
   const members = group?.members ?? [];
   // The topics that match a subscription's pattern appear only in its assignment.
   const subscribed = members.flatMap(({ topics, partitions }) => [...topics, ...partitions.map(({ topic }) => topic)]);
-  return { members: members.length, subscribed, state: group?.state };
+  return { members: members.length, subscribed, state: group?.state, type: group?.type };
 }
 
 /** A consumer can subscribe to a topic that does not exist yet. */
