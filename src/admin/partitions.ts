@@ -101,7 +101,7 @@ export async function deleteRecordsOfEach(
   return (await Promise.all(responses)).flat();
 }
 
-function compactedAdvice(topic: string): string {
+export function compactedAdvice(topic: string): string {
   return `${topic} has cleanup.policy=compact, so its records cannot be deleted. Set its cleanup.policy to compact,delete first`;
 }
 

@@ -13,7 +13,7 @@ import { countSelected, requireLog, resolveDeadLetters, type Selection } from '.
 import { applyFailureDefaults } from '../../client/share/failure-defaults.ts';
 import { CONFIG_OF, prepareQueue, type QueueSettings } from '../../client/share/queue-settings.ts';
 import { describeQueue } from '../../client/share/queue-state.ts';
-import { count } from '../../common/text/wording.ts';
+import { count, someOf } from '../../common/text/wording.ts';
 import { newPlan, offsetPins, type Pins, type Plan, pinnedOffset } from './change.ts';
 import { configStep } from './configs.ts';
 
@@ -61,9 +61,14 @@ function stillRunning(members: number, noun: string): string[] {
 export async function prepareOffsetDeletion(cluster: Cluster, groupId: string, selections: readonly TopicSelection[]) {
   const partitions = await selectedPartitions(cluster, selections);
   const steps = [`Delete the offsets of group ${groupId} in ${formatPartitions(partitions)}`];
-  const plan = newPlan({ scope: steps, steps, losses: ['The offsets cannot be restored.'] });
   return {
-    preview: async () => ({ results: partitions.map((each) => ({ ...each, error: null })), plan }),
+    async preview() {
+      const subscribed = new Set((await findGroup(cluster, groupId)).members.flatMap(({ topics }) => topics));
+      const inUse = subscribed.intersection(new Set(selections.map(({ topic }) => topic)));
+      const warnings = inUse.size === 0 ? [] : [`The group has members that read ${someOf(inUse)}. Stop them first.`];
+      const plan = newPlan({ scope: steps, steps, warnings, losses: ['The offsets cannot be restored.'] });
+      return { results: partitions.map((each) => ({ ...each, error: null })), plan };
+    },
     apply: async (cluster: Cluster) => ({ results: await deleteOffsets(cluster, groupId, partitions) }),
   };
 }

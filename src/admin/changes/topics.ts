@@ -9,9 +9,10 @@ import { listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { throwIfFailed, throwIfTopicFailed, topicErrorOf } from '../../client/errors.ts';
 import { withRetriesDeleted } from '../../client/groups/groups.ts';
 import { selectedPartitions } from '../../client/groups/topic-selection.ts';
+import { topicConfigs } from '../../client/resources/configs.ts';
 import { createTopic, type NewTopic } from '../../client/resources/topics.ts';
 import { count, someOf } from '../../common/text/wording.ts';
-import { deleteRecordsOfEach } from '../partitions.ts';
+import { compactedAdvice, deleteRecordsOfEach } from '../partitions.ts';
 import { newPlan, offsetPins, type Pins, pinnedOffset } from './change.ts';
 
 /** The last DeleteTopics version that identifies topics only by name. */
@@ -101,6 +102,7 @@ export async function prepareRecordDeletion(cluster: Cluster, request: RecordDel
   return {
     async preview() {
       const { topicId } = await currentTopic(cluster, topic);
+      await refuseCompacted(cluster, topic);
       const ranges = await rangesOf(cluster, partitions);
       let offsets = 0;
       previewed = (await targetsOf(cluster)).map((each, at) => {
@@ -133,6 +135,12 @@ export async function prepareRecordDeletion(cluster: Cluster, request: RecordDel
       return { partitions: results.sort(comparePartitions) };
     },
   };
+}
+
+/** Leaves the decision to the broker if the user may not read the topic's configs. */
+async function refuseCompacted(cluster: Cluster, topic: string): Promise<void> {
+  const policies = await cluster.retrying(async () => topicConfigs(await cluster.any(), [topic], 'cleanup.policy'));
+  if (policies.get(topic) === 'compact') throw new KafkaError('INVALID_REQUEST', compactedAdvice(topic));
 }
 
 export function requireWithin(partition: TopicPartition, offset: number, end: number): void {

@@ -11,7 +11,7 @@ export async function isConfirmed(
   action: string,
   flag = '--yes',
 ): Promise<boolean> {
-  if (stdin.isTTY !== true) throw new UsageError(`add ${flag} to confirm ${action}`);
+  requireTerminal({ stdin }, action, flag);
   stderr.write(`Type yes to confirm ${action}: `);
   for await (const line of createInterface({ input: stdin, terminal: false })) {
     // Pause stdin, which would otherwise keep the process alive.
@@ -21,4 +21,8 @@ export async function isConfirmed(
   }
   stderr.write('samsa: nothing was changed\n');
   return false;
+}
+
+export function requireTerminal({ stdin }: Pick<Session, 'stdin'>, action: string, flag = '--yes'): void {
+  if (stdin.isTTY !== true) throw new UsageError(`add ${flag} to confirm ${action}`);
 }

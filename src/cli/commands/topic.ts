@@ -21,6 +21,7 @@ import { parseConfig, parseOffset, parseTopicSelection, UsageError } from './arg
 import { type ChangeFlags, runChange } from './change-command.ts';
 import { type MoveFlags, rateOf } from './cluster/balance.ts';
 import { configEntries } from './configs.ts';
+import { requireTerminal } from './confirm.ts';
 import { type Outcome, prepareEach, throwFailures } from './each-name.ts';
 import { byText, type Output, type Row } from './output.ts';
 import type { Session } from './session.ts';
@@ -181,13 +182,16 @@ export async function deleteTopics(
   const { cluster, output } = session;
   const systemTopics = await protectedTopics(cluster, flags);
   for (const name of names) systemTopics?.refuse(name, 'deleting it');
+  // A script that lacks --yes fails even while there is nothing to delete, so that the mistake shows at once.
+  const confirms = `the deletion of ${names.join(', ')}`;
+  if (!flags.yes && !flags.dryRun) requireTerminal(session, confirms);
 
   return runChange(session, flags, {
     prepare: () => ({
       preview: prepareEach(names, (name) => prepareTopicDeletion(cluster, name)).preview,
       apply: async () => ({ outcomes: await deleteTopicsAtOnce(cluster, names, flags.force) }),
     }),
-    confirms: `the deletion of ${names.join(', ')}`,
+    confirms,
     done: null,
     report({ outcomes }, isApplied) {
       const isExcused = ({ error }: Outcome) => error instanceof MissingTopicError && flags.ifExists === true;
@@ -213,10 +217,12 @@ export async function emptyTopic(
   const before = flags.before === undefined ? undefined : parseOffset(flags.before);
   const request = { ...parseTopicSelection(text), before };
   (await protectedTopics(cluster, flags))?.refuse(request.topic, 'deleting its records');
+  const confirms = `the deletion of messages from ${text}`;
+  if (!flags.yes && !flags.dryRun) requireTerminal(session, confirms);
 
   return runChange(session, flags, {
     prepare: (pins) => prepareRecordDeletion(cluster, request, pins),
-    confirms: `the deletion of messages from ${text}`,
+    confirms,
     done: null,
     report({ partitions }) {
       output.table(partitions.map(deletionRow), ['topic', 'partition', 'outcome', 'start']);

@@ -155,6 +155,25 @@ test('topic empty deletes all records, or those before an offset or a time, once
   expect(await values()).toBe('');
 });
 
+test('a script needs --yes even if there is nothing to delete', async () => {
+  const { samsa } = await start();
+  await samsa('topic create t');
+  for (const line of ['topic empty t', 'topic delete none', 'topic delete none --if-exists']) {
+    expect(await samsa(line), line).toMatchObject({ code: 2, stderr: expect.stringContaining('add --yes') });
+  }
+});
+
+test('the dry run of topic empty refuses a compacted topic, as the command does', async () => {
+  const { samsa } = await start();
+  await samsa('topic create t -c cleanup.policy=compact');
+  await samsa('produce t -k key', 'value');
+  const refusal = { code: 1, stderr: expect.stringContaining('Set its cleanup.policy to compact,delete first') };
+  expect(await samsa('topic empty t --dry-run')).toMatchObject(refusal);
+
+  await samsa('config set topic t cleanup.policy=compact,delete');
+  expect(await samsa('topic empty t --dry-run')).toMatchObject({ code: 0 });
+});
+
 test('one name that fails does not stop the others', async () => {
   const { samsa, json } = await start();
   await samsa('topic create b');

@@ -82,6 +82,32 @@ test.each(['classic', 'consumer'])(
   },
 );
 
+test('a reset says which topics it covers if the consumers have stopped before its preview', async () => {
+  await using group = await started('classic');
+  const warning = 'only the topics in which it has committed are reset: orders.';
+  expect((await group.samsa('group reset billing --to 2h --dry-run')).stderr).not.toContain('has no members');
+
+  await group.stop();
+  expect((await group.samsa('group reset billing --to 2h --dry-run')).stderr).toContain(warning);
+  expect(await group.samsa('group reset billing --to 2h')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining(warning),
+  });
+  expect((await group.samsa('group reset billing --to 2h -t refunds')).stderr).not.toContain('has no members');
+  expect(await group.read()).toEqual(['orders-1h', 'refunds-1h']);
+});
+
+test('the dry run of delete-offsets reports a missing group, and a topic that is still read', async () => {
+  await using group = await started('classic');
+  const missing = await group.samsa('group delete-offsets typo -t orders --dry-run');
+  expect(missing).toMatchObject({ code: 1, stderr: expect.stringContaining('GROUP_ID_NOT_FOUND') });
+
+  const dryRun = () => group.samsa('group delete-offsets billing -t orders --dry-run');
+  expect((await dryRun()).stderr).toContain('members that read orders');
+  await group.stop();
+  expect((await dryRun()).stderr).not.toContain('members');
+});
+
 test('the preview of a reset names a partition without a leader', async () => {
   await using broker = await startBroker({ topics: { orders: 2 } });
   broker.faults.inject({ api: 'ListOffsets', topic: 'orders', partition: 1, error: 'LEADER_NOT_AVAILABLE' });
