@@ -158,11 +158,6 @@ export function parseAccept(entry: string) {
   return { problem, fault, output };
 }
 
-/** Whether an entry of `accept` or `reject` names a problem, for any fault or output. */
-export function namesProblem(entries: readonly string[] | undefined, problem: Problem): boolean {
-  return entries?.some((entry) => parseAccept(entry).problem === problem) ?? false;
-}
-
 /** Formats an option that takes a list, as a line of the file. */
 export function listLine(option: string, entries: readonly string[]): string {
   const quoted = [...new Set(entries)].map((entry) => (/[,[\]{}#]|:( |$)/.test(entry) ? JSON.stringify(entry) : entry));

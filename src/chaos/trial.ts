@@ -46,14 +46,12 @@ export function runTrial(setup: Setup, reference: Reference, trial: Trial): Prom
   return Run.of(setup, reference, delivered(reference.waves, trial.delivery), async (run) => {
     const { notes, journal, timing } = run;
     const obstacle = await INJECT[trial.fault](run, trial, reference);
-    const outcome = { trial, notes, journal, timeoutMs: timing.timeoutMs };
-    if (obstacle === undefined) {
-      const recovery = await new Recovery(run, reference).supervise();
-      return { ...outcome, ...recovery, conditions: run.conditions };
-    }
     if (obstacle === NOT_REACHED) expectNormalEnd(run);
-    const { conditions } = run;
-    return { ...outcome, conditions, evidence: undefined, notes: [obstacle], log: [], checkLog: [] };
+    const recovery =
+      obstacle === undefined
+        ? await new Recovery(run, reference).supervise()
+        : { evidence: undefined, notes: [obstacle], log: [], checkLog: [] };
+    return { trial, notes, journal, ...recovery, conditions: run.conditions, timeoutMs: timing.timeoutMs };
   });
 }
 
@@ -207,8 +205,7 @@ class Recovery {
       baseline: this.#reference.sample.topics,
       deadLetterOutputs: flags.deadLetters ?? [],
       readTopics: new Set([...readTopics].filter((topic) => !lookups.some(({ name }) => name === topic))),
-      writtenTopics,
-      queueLetterTopics: new Set(await queueLetterTopicsOf(run)),
+      writtenTopics: new Set([...writtenTopics, ...(await queueLetterTopicsOf(run))]),
       transactionalTopics,
       requests: run.requests.outcomes,
       mayStillSend: !run.input.isVisible && run.app.exit === undefined,

@@ -207,6 +207,14 @@ describe('a missing call', () => {
     expect(nameOf(judged(...steps))).toBe(cause);
   });
 
+  test('is shown whole, or with its key and its result if it is long', () => {
+    const withBody = (length: number): string => `POST /mail ${'x'.repeat(length)} with Idempotency-Key: 7 (HTTP 500)`;
+    const attempts = [400, 5000].map((length) => ({ ...FAILED, text: withBody(length) }));
+    const { timeline } = judged(BOTH, ...attempts);
+    expect(timeline).toContain(withBody(400));
+    expect(timeline.at(-1)).toMatch(/^POST \/mail x{1,300}…x{1,300} with Idempotency-Key: 7 \(HTTP 500\)$/);
+  });
+
   test('is shown with each of its attempts, however far they are from the fault', () => {
     const others = Array.from({ length: 9 }, (_, index) => ({ ...WRITTEN, text: `Produce ${index}` }));
     const attempts = [FAILED, FAILED, ...others, called('never applied', ADA), ...others.map((each) => ({ ...each }))];

@@ -42,19 +42,17 @@ test('a call that the filter holds is applied only if it is let through', async 
 
 test('a call that reuses an idempotency key with another body says so, and is logged whole', async () => {
   const { api, call, values } = await start();
-  const texts: (string | undefined)[] = [];
-  api.onCall = (text, event, wholeText) => texts.push(`${event?.outcome}`, text.slice(-70), wholeText?.slice(0, 1050));
+  const texts: string[] = [];
+  api.onCall = (text, event) => texts.push(`${event?.outcome}`, text);
   const long = 'b'.repeat(1000);
   for (const body of ['a', 'a', long]) await call({ body, headers: { 'idempotency-key': '7' } });
 
   expect(values()).toEqual(['a']);
-  expect(texts.slice(3)).toEqual([
+  expect(texts.slice(2)).toEqual([
     '200',
-    'POST /charges a (200)',
     'POST /charges a with Idempotency-Key: 7 (200)',
     'key reused',
-    expect.stringContaining('b… (200, but not applied: another body had its Idempotency-Key)'),
-    expect.stringContaining(`${long} with Idempotency-Key: 7`),
+    `POST /charges ${long} with Idempotency-Key: 7 (200, but not applied: another body had that key)`,
   ]);
 });
 

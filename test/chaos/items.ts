@@ -29,7 +29,6 @@ export function evidenceOf(reference: ExpectedOutput[], items: Item[], facts: Pa
     deadLetterOutputs: [],
     readTopics: new Set(['orders']),
     writtenTopics: new Set([...outputs.keys()].filter((topic) => topic !== 'orders')),
-    queueLetterTopics: new Set(),
     transactionalTopics: new Set(),
     requests: new Map(),
     mayStillSend: false,

@@ -33,7 +33,7 @@ describe('a missing record', () => {
 
   test("is excused by a queue's dead letter, which the broker has written", () => {
     const items = [...withoutAda, ...inTopic('dlq.orders', orders[0]!)];
-    const evidence = { writtenTopics: new Set(['invoices']), queueLetterTopics: new Set(['dlq.orders']) };
+    const evidence = { writtenTopics: new Set(['invoices', 'dlq.orders']) };
     expect(verdict(billing, items, evidence)).toMatchObject({ ...PASSED, notes: ['1 record dead-lettered'] });
   });
 
@@ -281,6 +281,15 @@ describe('a row with an earlier value', () => {
     expect(leaving('ada|created', 'two-instances')).toMatchObject(warned('reordered'));
     expect(leaving('ada|void', 'two-instances')).toMatchObject(failed('changed'));
     expect(leaving('commit failed', 'two-instances')).toMatchObject(failed('lost'));
+  });
+
+  test('is a question in a table too, but never in a topic of events', () => {
+    const totals = (...values: number[]) => inTopic('totals', ...values.map((total) => record('tea', { total })));
+    const statusIn = (isTable: boolean) => {
+      const reference = [expecting(totals(10), { isTable, interim: totals(5, 10) })];
+      return verdict(reference, totals(5), having('two-instances')).status;
+    };
+    expect([statusIn(true), statusIn(false)]).toEqual(['undecided', 'failed']);
   });
 
   test('is a question only if a run without faults has had that value', () => {

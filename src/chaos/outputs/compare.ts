@@ -146,8 +146,10 @@ export function orderIn(
   };
 }
 
-function includesInOrder(found: readonly string[], wanted: readonly string[]): boolean {
-  return found.reduce((matched, id) => matched + Number(id === wanted[matched]), 0) === wanted.length;
+/** Whether `found` has the wanted values in their order, with any others between. A list stands for any of its values. */
+export function includesInOrder(found: readonly string[], wanted: readonly (string | readonly string[])[]): boolean {
+  const fits = (value: string, step: (typeof wanted)[number] = []): boolean => [step].flat().includes(value);
+  return found.reduce((matched, value) => matched + Number(fits(value, wanted[matched])), 0) === wanted.length;
 }
 
 /** All values of each field, as JSON. */

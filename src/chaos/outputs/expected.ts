@@ -175,6 +175,13 @@ export const identifier = memoize((expected: ExpectedOutput): ((item: Item) => s
   expected.ignored.length === 0 ? identityOf : memoize((item) => JSON.stringify(comparedFields(item, expected))),
 );
 
+const byIdentity = memoize((expected: ExpectedOutput) => Map.groupBy(expected.items, identifier(expected)));
+
+/** The expected items that equal an item. Equal items get the same list, so work on it can be memoized. */
+export function originalsOf(item: Item, expected: ExpectedOutput): readonly Item[] | undefined {
+  return byIdentity(expected).get(identifier(expected)(item));
+}
+
 /**
  * Checks what must hold even for an ignored field: it is still there, it has the same type, and items with different
  * IDs have not come to share one. Returns the offending items, with descriptions such as `key (reused)`.
@@ -183,8 +190,6 @@ export function flawsOf(expected: ExpectedOutput, actual: readonly Item[]): Map<
   if (expected.ignored.length === 0) {
     return new Map();
   }
-  const identify = identifier(expected);
-  const byIdentity = Map.groupBy(expected.items, identify);
   const fieldsIn = memoize((originals: readonly Item[]) => ignoredFieldsOf(originals, expected));
   const owners = new Map<string, ReadonlySet<string>>();
 
@@ -196,10 +201,10 @@ export function flawsOf(expected: ExpectedOutput, actual: readonly Item[]): Map<
     // The records of one batch may share a header such as a trace ID.
     if (!isId || isWithin(path, ['headers'])) return undefined;
     const owner = getOrInsert(owners, `${path} ${json}`, () => values);
-    return overlap(owner, values) ? undefined : path + REUSED;
+    return owner.isDisjointFrom(values) ? path + REUSED : undefined;
   };
   const entries = actual.map((item) => {
-    const originals = byIdentity.get(identify(item));
+    const originals = originalsOf(item, expected);
     const flaws = originals === undefined ? [] : fieldsIn(originals).flatMap((field) => flawAt(field, item) ?? []);
     return [item, flaws.filter((flaw) => !expected.toleratedFlaws.includes(flaw))] as const;
   });
@@ -222,17 +227,6 @@ function ignoredFieldsOf(originals: readonly Item[], expected: ExpectedOutput): 
       const values = originals.map((item) => valueAt(item, path));
       return { path, values: new Set(values), types: new Set(values.map(typeOf)) };
     });
-}
-
-/** Whether two sets have a value in common. */
-export function overlap(first: ReadonlySet<string>, second: ReadonlySet<string>): boolean {
-  if (first.size > second.size) {
-    return overlap(second, first);
-  }
-  for (const value of first) {
-    if (second.has(value)) return true;
-  }
-  return false;
 }
 
 export function valueAt(item: Item, path: string): string {

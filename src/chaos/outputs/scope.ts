@@ -13,7 +13,7 @@ export function isInOutput(item: Item, output: string): boolean {
 }
 
 /** Splits the method and path of a call at each slash, and drops the query string. */
-export function segmentsOf({ key }: Item): string[] {
+export function segmentsOf({ key }: Pick<Item, 'key'>): string[] {
   return String(key).replace(/\?.*/, '').split('/');
 }
 

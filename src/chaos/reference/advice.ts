@@ -1,14 +1,13 @@
 /** Explains why an application cannot be tested, and suggests configuration based on its observed behaviour. */
 import { roughly } from '../../common/config/units.ts';
 import { adviceLine } from '../../common/text/advice.ts';
-import { type Config, linesToAdd, listLine, section, UntestableError } from '../options.ts';
+import { type ChaosFlags, type Config, linesToAdd, listLine, section, UntestableError } from '../options.ts';
 import { limitedIgnoreEntries } from '../outputs/output-name.ts';
 import { endOf } from '../processes/application.ts';
 import { portsOf } from '../processes/descendants.ts';
 import { failureOf, type Run } from '../run/run.ts';
 import type { WaitOutcome } from '../run/timing.ts';
 
-export const RESET_ADVICE = `Reset what the previous run left behind. ${linesToAdd("before: psql -c 'TRUNCATE orders'   # or rm -rf DIRECTORY")}`;
 /** A process can outlive its consumer, as when a kafkajs handler throws a `SyntaxError`. */
 export const CRASH_ADVICE = 'If its handler has failed on a record, correct the input.';
 /** Matches the usual addresses of a broker, such as kafka:29092. */
@@ -21,6 +20,11 @@ const STATE_COMMANDS: Readonly<Record<number, string>> = {
   6379: 'redis-cli --scan',
   27017: 'mongoexport --quiet -d shop -c orders',
 };
+
+export function resetAdvice({ before }: ChaosFlags): string {
+  if (before !== undefined) return 'Make sure that the before command resets all that the previous run left behind.';
+  return `Reset what the previous run left behind. ${linesToAdd("before: psql -c 'TRUNCATE orders'   # or rm -rf DIRECTORY")}`;
+}
 
 /**
  * Rejects a command that starts the application out of reach of signals, as in a container, where it would be left
@@ -92,7 +96,7 @@ function whyNotWorking(run: Run, ending: WaitOutcome, isRepeated: boolean): stri
   const { app, history, requests, input, broker } = run;
   const address = history.hasConnected ? undefined : otherAddress(run);
   const notConnected = `the application did not connect to ${broker.ready.bootstrapServers}`;
-  const reset = isRepeated ? `\nThe first run worked. ${RESET_ADVICE}` : '';
+  const reset = isRepeated ? `\nThe first run worked. ${resetAdvice(run.setup.flags)}` : '';
 
   if (address !== undefined) {
     const { host, port } = address;
@@ -176,7 +180,7 @@ export function noOutput(run: Run, isRepeated: boolean): UntestableError {
     'api: 18080   # instead, if it calls an HTTP API; point it at this port',
   );
   const advice = isRepeated
-    ? RESET_ADVICE
+    ? resetAdvice(run.setup.flags)
     : `${CRASH_ADVICE} ${run.setup.flags.state ? '--state printed no rows.' : lines}`;
   return new UntestableError(`the application wrote no records, so there is nothing to compare. ${advice}`, run.log);
 }

@@ -11,10 +11,6 @@ import type { Trait } from '../run/history.ts';
 import { agree } from './agreement.ts';
 import { excuseGeneratedFields } from './generated-fields.ts';
 
-interface Expecting {
-  readonly outputs: readonly ExpectedOutput[];
-}
-
 interface Context {
   readonly waves: readonly Wave[];
   readonly traits: ReadonlySet<Trait>;
@@ -26,7 +22,10 @@ export function agreeAcrossBatches(known: ExpectedOutput, other: readonly Item[]
 }
 
 /** Learns from a run whose only fault was its delivery. */
-export function withRebatchedRun<T extends Context & Expecting>(reference: T, written: Outputs): T {
+export function withRebatchedRun<T extends Context & { outputs: readonly ExpectedOutput[] }>(
+  reference: T,
+  written: Outputs,
+): T {
   const outputs = reference.outputs.map((known) => {
     const other = written.get(known.topic) ?? [];
     const { toleratedFlaws } = known;

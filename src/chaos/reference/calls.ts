@@ -1,6 +1,7 @@
 /** Finds the distinct API calls of an input, each of which may be made by different code (ADR 0141). */
 import { someOf } from '../../common/text/wording.ts';
 import { fieldsOf, type Item } from '../outputs/item.ts';
+import { segmentsOf } from '../outputs/scope.ts';
 import { isWrite } from '../run/http-api.ts';
 
 /** An input that calls one route more often probably does so in a loop, and each further call would cost five runs. */
@@ -36,7 +37,9 @@ export interface CallProfile {
 
 export function routeOf(line: string, routeNames: readonly string[]): string {
   const [method] = line.split(' ');
-  const segments = segmentsOf(line).map((segment) => (routeNames.includes(segment) ? segment : '*'));
+  const segments = segmentsOf({ key: line })
+    .slice(1)
+    .map((segment) => (routeNames.includes(segment) ? segment : '*'));
   return `${method} /${segments.join('/')}`;
 }
 
@@ -97,7 +100,7 @@ function namesIn(lines: readonly string[], inputValues: ReadonlySet<string>): Se
 
   for (const line of lines) {
     let followsName = false;
-    for (const segment of segmentsOf(line)) {
+    for (const segment of segmentsOf({ key: line }).slice(1)) {
       const isPrefix = /^(api|v\d+)$/.test(segment);
       const isId: boolean = /\d/.test(segment) || (followsName && inputValues.has(segment));
       if (isPrefix || !isId) {
@@ -108,8 +111,4 @@ function namesIn(lines: readonly string[], inputValues: ReadonlySet<string>): Se
   }
 
   return names;
-}
-
-function segmentsOf(line: string): string[] {
-  return line.replace(/\?.*/, '').split('/').slice(1);
 }

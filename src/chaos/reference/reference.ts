@@ -8,7 +8,7 @@ import {
   loadWorkload,
   topicsWithoutTombstones,
 } from '../input/records.ts';
-import { bothAnswers, listLine, namesProblem, type Setup, UntestableError } from '../options.ts';
+import { bothAnswers, listLine, parseAccept, type Setup, UntestableError } from '../options.ts';
 import { compare, differenceOf, isEquivalent } from '../outputs/compare.ts';
 import { type ExpectedOutput, exactly, valuesIn } from '../outputs/expected.ts';
 import { isRecord, isRow, nameOf, type Outputs } from '../outputs/item.ts';
@@ -16,7 +16,7 @@ import { ignoreEntries, outputNameOf } from '../outputs/output-name.ts';
 import { HAS_SIGNALS } from '../processes/process-tree.ts';
 import type { Trait } from '../run/history.ts';
 import type { Expectation } from '../run/run.ts';
-import { RESET_ADVICE } from './advice.ts';
+import { resetAdvice } from './advice.ts';
 import { agree, agreeWithout, attribute } from './agreement.ts';
 import { agreeAcrossBatches } from './batches.ts';
 import { profileCalls } from './calls.ts';
@@ -64,7 +64,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
   const { init, records, backlog } = await loadWorkload(setup);
   const requests = laterRequests(setup.flags);
   const isDriven = requests.length > 0;
-  const isBatched = !isDriven && namesProblem(setup.flags.accept, 'batched');
+  const isBatched = !isDriven && setup.flags.accept?.some((entry) => parseAccept(entry).problem === 'batched');
   const waves = wavesOf(records, requests);
 
   const first = await takeSample(setup, {
@@ -128,7 +128,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
     if (isDriven) return agreeWithout(OMITTED_REQUEST, expected, other, traits);
     return isBatched ? agreeAcrossBatches(expected, other, reference) : agree(expected, other, traits);
   });
-  checkStateChanges(agreed, second);
+  checkStateChanges(setup, agreed, second);
   const established = { ...reference, outputs: agreed };
   // Without other batches to compare, each run would wait for the items of the reference.
   return isBatched ? confirmReference(setup, established) : established;
@@ -137,7 +137,7 @@ export async function establishReference(setup: Setup): Promise<Reference> {
 /**
  * Runs without faults again, and ignores the IDs and timestamps that differ. A date may have agreed so far by chance.
  * There is one run for each other delivery, which also reveals output that depends on the batches, and the values that
- * rows have between the usual waves.
+ * rows and keys have between the usual waves.
  */
 export async function confirmReference(setup: Setup, reference: Reference): Promise<Reference> {
   const { sample, waves, traits, isPaced, profile } = reference;
@@ -155,9 +155,10 @@ export async function confirmReference(setup: Setup, reference: Reference): Prom
 
   for (const delivery of profile.deliveries.keys()) {
     const other = await takeSample(setup, { ...sampling, waves: delivered(waves, delivery) });
+    const stages = [...other.snapshots, other.outputs];
     outputs = outputs.map((each) => ({
       ...agreeAcrossBatches(each, other.outputs.get(each.topic) ?? [], reference),
-      interim: isRow(each) ? [...each.interim, ...other.snapshots.flatMap((all) => all.get(each.topic) ?? [])] : [],
+      interim: [...each.interim, ...stages.flatMap((all) => all.get(each.topic) ?? [])],
     }));
   }
   return { ...reference, outputs };
@@ -282,11 +283,15 @@ function dependenciesOf({ flags }: Setup, first: Sample, second: Sample): Depend
  * Throws if the `--state` rows already existed before any input. Rows left over from the previous run would hide any
  * loss.
  */
-function checkStateChanges(outputs: readonly ExpectedOutput[], { snapshots: [initial] }: Sample): void {
+function checkStateChanges(
+  { flags }: Setup,
+  outputs: readonly ExpectedOutput[],
+  { snapshots: [initial] }: Sample,
+): void {
   const states = outputs.filter((each) => isRow(each) && each.items.length > 0);
   const unchanged = states.find((state) => isEquivalent(compare(state, initial?.get(state.topic) ?? [])));
   if (unchanged === undefined) return;
   throw new UntestableError(
-    `${nameOf(unchanged)} prints the same before and after the input, so it cannot show a loss. ${RESET_ADVICE}`,
+    `${nameOf(unchanged)} prints the same before and after the input, so it cannot show a loss. ${resetAdvice(flags)}`,
   );
 }

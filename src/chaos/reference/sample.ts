@@ -13,7 +13,7 @@ import { type OutputSnapshot, readOutputs, readWrites } from '../run/read-output
 import { type Expectation, failureOf, Run, type Schedule } from '../run/run.ts';
 import type { PendingOutput, WaitOutcome } from '../run/timing.ts';
 import { route } from '../test-broker.ts';
-import { CRASH_ADVICE, noOutput, notWorking, RESET_ADVICE, watchStart } from './advice.ts';
+import { CRASH_ADVICE, noOutput, notWorking, resetAdvice, watchStart } from './advice.ts';
 import type { CallLog } from './calls.ts';
 
 /** Kafka Streams keeps its state in such topics, prefixed with its group ID. Their content depends on timing. */
@@ -245,13 +245,14 @@ async function conclude(run: Run, expected: Expectation, isRepeated: boolean) {
     outputs: new Map(all.filter(([topic]) => !isRecord({ topic }) || topics.includes(topic))),
     topics: new Map(all),
     compactedTopics: await compactedTopics(run, topics),
-    roundTrips: run.network.roundTrips,
+    roundTrips: run.network.dependencies.reduce((sum, { proxy }) => sum + proxy.requests, 0),
     findings,
   };
 }
 
 async function checkUserCommands(run: Run, { stateFailure }: OutputSnapshot, isRepeated: boolean): Promise<void> {
   const { check, liveness } = run.setup.flags;
+  const reset = resetAdvice(run.setup.flags);
   const passes = async (command: string): Promise<boolean> => (await run.shell(command)).exit === 0;
   if (check !== undefined && isRepeated) {
     await run.timing.wait('--check to pass', () => passes(check), run.timing.idleMs);
@@ -263,7 +264,7 @@ async function checkUserCommands(run: Run, { stateFailure }: OutputSnapshot, isR
   };
   for (const [flag, result] of Object.entries(results)) {
     if (result === undefined || result.exit === 0) continue;
-    const advice = isRepeated ? RESET_ADVICE : 'Correct it, or raise --settle if the application had not finished.';
+    const advice = isRepeated ? reset : 'Correct it, or raise --settle if the application had not finished.';
     throw new UntestableError(`${failureOf(flag, result, ' after a run without faults.')}\n${advice}`, run.log);
   }
   const unused = run.network.dependencies.find(({ proxy }) => proxy.accepted === 0);
@@ -271,7 +272,7 @@ async function checkUserCommands(run: Run, { stateFailure }: OutputSnapshot, isR
     const option = `--${unused.api ? 'api' : 'proxy'} ${unused.proxy.port}`;
     throw new UntestableError(
       isRepeated
-        ? `the application used ${option} in the first run, but not in this one, so it has kept its state. ${RESET_ADVICE}`
+        ? `the application used ${option} in the first run, but not in this one, so it has kept its state. ${reset}`
         : `nothing connected to ${option}. Point the application at that port.`,
     );
   }

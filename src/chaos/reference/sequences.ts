@@ -11,6 +11,7 @@ import {
   ignoring,
   lastNumberIn,
   mayHoldId,
+  originalsOf,
   valueAt,
   withGeneratedIds,
 } from '../outputs/expected.ts';
@@ -84,12 +85,10 @@ export const assumingSequences = memoize(
 
 /** Ignores the suspected fields that have other values in `partial`, the output for only the end of the input. */
 export function withProvenSequences(expected: ExpectedOutput, partial: readonly Item[]): ExpectedOutput {
-  const identify = identifier(assumingSequences(expected));
-  const originals = Map.groupBy(expected.items, identify);
   const hasShifted = (path: string): boolean => {
     const valuesOf = memoize((items: readonly Item[]) => new Set(items.map((item) => valueAt(item, path))));
     return partial.some((item) => {
-      const equal = originals.get(identify(item));
+      const equal = originalsOf(item, assumingSequences(expected));
       return equal !== undefined && !valuesOf(equal).has(valueAt(item, path));
     });
   };

@@ -3,19 +3,21 @@ import { type Item, keyOf } from '../outputs/item.ts';
 import type { Entry } from '../run/history.ts';
 import type { OutputDiff } from '../verdict/classification.ts';
 import type { Evidence } from '../verdict/evidence.ts';
-import { entriesOf } from '../verdict/record-events.ts';
+import { track } from '../verdict/record-events.ts';
 import { suspectsOf } from '../verdict/symptom.ts';
 
 /** How many requests are shown before the fault, after each action that follows, and at the end. */
 const REQUESTS_BEFORE = 5;
 const REQUESTS_AFTER = 3;
 const REQUESTS_AT_END = 3;
+/** A long line keeps this many characters at each end, so a call keeps its idempotency key and its result. */
+const KEPT_CHARACTERS = 250;
 
 /** Besides the requests around the fault, it has every event that involves the affected records. */
 export function excerptOf(diffs: readonly OutputDiff[], evidence: Evidence): string[] {
   const { timeline } = evidence;
   const firstAction = timeline.findIndex(({ isAction }) => isAction);
-  const ofSuspects = suspectsOf(diffs, evidence).map((record) => entriesOf({ record }, evidence));
+  const ofSuspects = suspectsOf(diffs, evidence).map((record) => track({ record }, evidence).entries);
   const shown = new Set([
     // An injected error is recorded as an action only at the next poll, which can be many requests later.
     timeline.find(({ hasFailed }) => hasFailed),
@@ -29,10 +31,14 @@ export function excerptOf(diffs: readonly OutputDiff[], evidence: Evidence): str
   ]);
 
   const lines = timeline.flatMap((entry, index) => {
-    if (shown.has(entry)) return entry.isAction ? `-- ${entry.text}` : entry.text;
+    if (shown.has(entry)) return entry.isAction ? `-- ${entry.text}` : withoutMiddle(entry.text);
     return index > 0 && shown.has(timeline[index - 1]) ? '…' : [];
   });
   return withoutRepetitions(lines);
+}
+
+function withoutMiddle(text: string): string {
+  return text.length > 2 * KEPT_CHARACTERS ? `${text.slice(0, KEPT_CHARACTERS)}…${text.slice(-KEPT_CHARACTERS)}` : text;
 }
 
 /** The calls that may have been due for an input, which has no further event. */

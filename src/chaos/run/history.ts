@@ -86,8 +86,6 @@ export interface GroupPartition extends TopicPartition {
 /** A line of the timeline: a request, or something that `samsa chaos` did. */
 export interface Entry {
   readonly text: string;
-  /** Replaces an abridged `text` in the log file. */
-  readonly wholeText?: string | undefined;
   readonly isAction: boolean;
   readonly hasFailed?: boolean;
   /** Set for a Kafka request. */
@@ -201,7 +199,7 @@ export class History {
   }
 
   record(entry: Entry, source: string, timeMs = this.#clock.now()): void {
-    this.#journal.add(source, entry.wholeText ?? entry.text, timeMs);
+    this.#journal.add(source, entry.text, timeMs);
     if (this.timeline.length >= MAX_ENTRIES) {
       const omitted = this.timeline.findLastIndex(({ isAction }, at) => !isAction && at < MAX_ENTRIES - LATEST_ENTRIES);
       this.timeline.splice(omitted, 1);
@@ -291,19 +289,18 @@ export class History {
   }
 
   #addToTransaction(id: string, { api, topics }: TracedRequest): void {
-    const transaction = this.openTransactions.get(id) ?? { topics: new Set(), hasOffsets: false };
+    const transaction = getOrInsert(this.openTransactions, id, () => ({
+      topics: new Set<string>(),
+      hasOffsets: false,
+    }));
     if (api === 'TxnOffsetCommit') transaction.hasOffsets = true;
     else for (const topic of topics) transaction.topics.add(topic);
-    this.openTransactions.set(id, transaction);
   }
 
   #count(step: Step, { api, partitions }: TracedRequest): void {
     const withRecords = partitions.filter(({ bytes }) => bytes > 0).map(({ topic }) => topic);
     for (const topic of step === 'fetch' || step === 'produce' ? new Set(withRecords) : [undefined]) {
-      const key = `${api} ${topic}`;
-      const counted = this.steps.get(key) ?? { step, api, topic, count: 0 };
-      counted.count++;
-      this.steps.set(key, counted);
+      getOrInsert(this.steps, `${api} ${topic}`, () => ({ step, api, topic, count: 0 })).count++;
     }
   }
 

@@ -4,14 +4,12 @@ import { createServer, type IncomingMessage, type OutgoingHttpHeaders, request, 
 import { parse } from 'node:querystring';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
-import { abridged } from '../../common/text/wording.ts';
 import type { ChaosFlags } from '../options.ts';
 import { callsOf, type Item, isPutOrDelete, keyOf } from '../outputs/item.ts';
 import { isInOutput } from '../outputs/scope.ts';
 
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 const UPGRADE_HEADERS = ['connection', 'upgrade', 'http2-settings'];
-const SHOWN_CHARACTERS = 200;
 const JSON_TYPE = { 'content-type': 'application/json' };
 
 export interface Call {
@@ -59,8 +57,7 @@ export class HttpApi {
   requestFault: ((call: Call) => RequestFault | undefined) | undefined;
   /** Chooses the fault for a call that has succeeded. It never sees one that the API has declined. */
   responseFault: ((call: Call) => ResponseFault | undefined) | undefined;
-  /** @param wholeText has the whole body and the idempotency key, for the log file */
-  onCall: (text: string, call?: CallEvent, wholeText?: string) => void = () => {};
+  onCall: (text: string, call?: CallEvent) => void = () => {};
   /** Called for each write that has reached the API, even if it counts only once in `items`. */
   onWrite: (items: readonly Item[], isApplied: boolean) => void = () => {};
   readonly #flags: ChaosFlags;
@@ -100,14 +97,10 @@ export class HttpApi {
     const parts = callsOf(this.name, call.line, content);
     const { idempotencyHeader = 'Idempotency-Key' } = this.#flags;
     const key = String(incoming.headers[idempotencyHeader.toLowerCase()] ?? '');
-    const text = `${call.line} ${content.replace(/\s+/g, ' ')}`.trim();
-    const wholeText = key === '' ? text : `${text} with ${idempotencyHeader}: ${key}`;
+    const keyText = key && `with ${idempotencyHeader}: ${key}`;
+    const text = `${call.line} ${content} ${keyText}`.replace(/\s+/g, ' ').trim();
     const report = (outcome: CallEvent['outcome'], result = String(outcome)): void =>
-      this.onCall(
-        `${abridged(text, SHOWN_CHARACTERS)} (${result})`,
-        { items: parts, outcome },
-        `${wholeText} (${result})`,
-      );
+      this.onCall(`${text} (${result})`, { items: parts, outcome });
     this.lines.push(call.line);
 
     if ((await this.filter?.(call)) === false) {
@@ -143,7 +136,7 @@ export class HttpApi {
     const fault = isApplied ? this.responseFault?.(call) : undefined;
     this.hasInjected ||= fault !== undefined;
     if (fault !== undefined || !isKeyReused) report(fault ?? status);
-    else report('key reused', `${status}, but not applied: another body had its ${idempotencyHeader}`);
+    else report('key reused', `${status}, but not applied: another body had that key`);
 
     if (fault === 'response lost') {
       response.destroy();

@@ -40,11 +40,6 @@ export class Network {
     this.#setup = setup;
   }
 
-  /** About how many requests the application has sent to its dependencies. */
-  get roundTrips(): number {
-    return this.dependencies.reduce((sum, { proxy }) => sum + proxy.requests, 0);
-  }
-
   /** Starts the broker and the proxies. Call `close` even if this rejects. */
   async open(init: InitState): Promise<TestBroker> {
     const { proxy = [], api: apis = [], host } = this.#setup.flags;

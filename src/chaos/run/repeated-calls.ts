@@ -1,5 +1,4 @@
-import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { type ExpectedOutput, exactly, identifier } from '../outputs/expected.ts';
+import { type ExpectedOutput, exactly, identifier, originalsOf } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 
 /**
@@ -9,20 +8,14 @@ import type { Item } from '../outputs/item.ts';
  */
 export type WriteResult = 'progress' | 'repeated' | 'rejected';
 
-interface Tally {
-  identify(item: Item): string;
-  readonly expected: ReadonlyMap<string, readonly Item[]>;
-  readonly applied: Map<string, number>;
-}
-
 /**
  * Distinguishes the work of one instance from a retry loop, by comparing its API writes with the reference. Fields that
  * vary without faults, such as a timestamp, do not make a call new.
  */
 export class RepeatedCalls {
   readonly #reference: readonly ExpectedOutput[];
-  /** By the name of the output. */
-  readonly #tallies = new Map<string, Tally>();
+  /** How often each item was applied, by its output and its identity. */
+  readonly #counts = new Map<string, number>();
 
   constructor(reference: readonly ExpectedOutput[]) {
     this.#reference = reference;
@@ -35,22 +28,15 @@ export class RepeatedCalls {
   }
 
   #addItem(item: Item, isApplied: boolean): WriteResult | undefined {
-    const { identify, expected, applied } = this.#tallyOf(item.topic);
-    const identity = identify(item);
+    const expected = this.#reference.find(({ topic }) => topic === item.topic) ?? exactly(item.topic, []);
+    const originals = originalsOf(item, expected);
     if (!isApplied) {
-      return expected.has(identity) ? 'rejected' : undefined;
+      return originals === undefined ? undefined : 'rejected';
     }
 
-    const count = (applied.get(identity) ?? 0) + 1;
-    applied.set(identity, count);
-    return count <= (expected.get(identity)?.length ?? 1) ? 'progress' : 'repeated';
-  }
-
-  #tallyOf(topic: string): Tally {
-    return getOrInsert(this.#tallies, topic, () => {
-      const output = this.#reference.find((each) => each.topic === topic) ?? exactly(topic, []);
-      const identify = identifier(output);
-      return { identify, expected: Map.groupBy(output.items, identify), applied: new Map() };
-    });
+    const key = `${item.topic} ${identifier(expected)(item)}`;
+    const count = (this.#counts.get(key) ?? 0) + 1;
+    this.#counts.set(key, count);
+    return count <= (originals?.length ?? 1) ? 'progress' : 'repeated';
   }
 }

@@ -151,7 +151,7 @@ export class Run {
     };
 
     for (const api of network.dependencies.flatMap(({ api }) => api ?? [])) {
-      api.onCall = (text, call, wholeText) => this.history.record({ text, wholeText, isAction: false, call }, 'api');
+      api.onCall = (text, call) => this.history.record({ text, isAction: false, call }, 'api');
       api.onWrite = (items, isApplied) => this.#noteWrite(items, isApplied);
     }
 

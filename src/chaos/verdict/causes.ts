@@ -167,7 +167,7 @@ export const CAUSES = {
     patterns: [{ for: ['changed', 'unexpected', ...NUMBERS], when: ['second-result'] }],
   },
   staleCache: {
-    text: 'The state went wrong after a partition had left the instance and come back. A value that was read before then lacks the updates of the other instance. Drop caches when partitions are assigned, and read a value in the transaction that updates it.',
+    text: 'The state went wrong after a partition had left the instance and come back. A value that was read before then lacks the updates of the other instance. Drop caches when partitions are assigned, and read a value in the transaction that updates it. If nothing is cached, the paused instance may have applied its records a second time.',
     patterns: [{ for: ['changed', 'low-total', 'other-number'], when: ['returned-partition', 'changed-row'] }],
   },
   zombie: {

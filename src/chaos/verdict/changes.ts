@@ -1,6 +1,6 @@
 /** Classifies the items that the reference does not have. */
 import { memoize } from '../../common/collections/get-or-insert.ts';
-import { comparedFields, type ExpectedOutput, identifier } from '../outputs/expected.ts';
+import { comparedFields, type ExpectedOutput, identifier, originalsOf } from '../outputs/expected.ts';
 import { countItems, describeItem, type Item, isRow, nameOf } from '../outputs/item.ts';
 import { outputNameOf } from '../outputs/output-name.ts';
 import { pairUpInSteps, withoutNumbers } from '../outputs/pairs.ts';
@@ -68,6 +68,7 @@ export function* pairChangedItems(diff: OutputDiff, evidence: Evidence, hasDeadL
   const inQuestion = new Set<Item>();
   for (const [item, found] of yield* pairUpInSteps(diff.missing, diff.unexpected, expected)) {
     const isOutdated = isMutable && isEarlierVersion(found, item, expected, evidence);
+    const isInterim = isMutable && !isOutdated && interimIn(expected).has(identify(found));
     const ask = (name: 'shifted-total' | 'overwritten', question: string): void => {
       const text = `${describeItem(item)} became ${describeItem(found)}. ${question}`;
       const shown = { missing: [item], unexpected: [found] };
@@ -77,7 +78,7 @@ export function* pairChangedItems(diff: OutputDiff, evidence: Evidence, hasDeadL
 
     if (hasSkippedInput && differOnlyInNumbers(item, found, expected)) {
       ask('shifted-total', 'Is that a total or an offset, which a bad or dead-lettered record may affect?');
-    } else if (!isOutdated && mayBeOverwritten(expected, evidence) && interimIn(expected).has(identify(found))) {
+    } else if (isInterim && mayBeOverwritten(expected, evidence)) {
       ask('overwritten', 'A run without faults has had that value on the way. May a paused instance write it late?');
     } else {
       changes.set(item, found);
@@ -98,7 +99,6 @@ export function classifyExtraItems(diff: OutputDiff, evidence: Evidence, hasDead
   const hasBadRecord = evidence.traits.has('bad-record');
   const hasFailedInput = hasFailedRequest(evidence);
   const hasSeenError = hasDeadLetters || ERRORS.some((trait) => evidence.traits.has(trait));
-  const identify = identifier(expected);
 
   const changed = [...diff.changes.values()];
   const paired = new Set(changed);
@@ -113,7 +113,7 @@ export function classifyExtraItems(diff: OutputDiff, evidence: Evidence, hasDead
       extra.push(item);
     } else if (hasFailedInput) {
       excused.push(item);
-    } else if (identitiesIn(expected).has(identify(item))) {
+    } else if (originalsOf(item, expected) !== undefined) {
       // This is a copy of an expected item with a flaw in an ignored field, such as a reused ID.
       changed.push(item);
     } else if (hasSeenError) {
@@ -147,7 +147,7 @@ function isEarlierVersion(found: Item, item: Item, expected: ExpectedOutput, evi
   if (identity === identify(item)) {
     return false;
   }
-  if (identitiesIn(expected).has(identity) || supersededIn(expected).has(identity)) {
+  if (originalsOf(found, expected) !== undefined || supersededIn(expected).has(identity)) {
     return true;
   }
 
@@ -156,7 +156,6 @@ function isEarlierVersion(found: Item, item: Item, expected: ExpectedOutput, evi
   return earlier !== null && earlier.partition === later?.partition && earlier.last < later.first;
 }
 
-const identitiesIn = memoize((expected: ExpectedOutput) => new Set(expected.items.map(identifier(expected))));
 const supersededIn = memoize((expected: ExpectedOutput) => new Set(expected.superseded.map(identifier(expected))));
 const interimIn = memoize((expected: ExpectedOutput) => new Set(expected.interim.map(identifier(expected))));
 

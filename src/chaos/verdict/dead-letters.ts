@@ -33,17 +33,8 @@ interface Letters {
   readonly isCertain: boolean;
 }
 
-export function hasDeadLetterName(topic: string): boolean {
-  return CONVENTIONAL_NAME.test(topic);
-}
-
 export function isDeadLetter(item: Item, { deadLetterOutputs }: Evidence): boolean {
-  return hasDeadLetterName(item.topic) || deadLetterOutputs.some((output) => isInOutput(item, output));
-}
-
-/** Whether `excuseDeadLetters` has excused a missing item, or asked about one. */
-export function mayBeDeadLettered(diff: OutputDiff): boolean {
-  return withLetters(diff).length > 0;
+  return CONVENTIONAL_NAME.test(item.topic) || deadLetterOutputs.some((output) => isInOutput(item, output));
 }
 
 /** The missing items that `excuseDeadLetters` has excused or asked about. */
@@ -134,10 +125,8 @@ function askAboutDestination(item: Item, copy: Item, name: string): Question {
 }
 
 function destinationsIn(reference: readonly ExpectedOutput[], evidence: Evidence): Destination[] {
-  const { outputs, baseline, writtenTopics, queueLetterTopics } = evidence;
-  const written = [...outputs].filter(
-    ([topic]) => writtenTopics.has(topic) || queueLetterTopics.has(topic) || !isRecord({ topic }),
-  );
+  const { outputs, baseline, writtenTopics } = evidence;
+  const written = [...outputs].filter(([topic]) => writtenTopics.has(topic) || !isRecord({ topic }));
 
   return written.flatMap(([topic, all]) => {
     const earlier = baseline.get(topic) ?? [];

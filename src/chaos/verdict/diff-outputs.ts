@@ -9,7 +9,7 @@ import { mapInSteps, runToEnd, type Steps } from '../outputs/steps.ts';
 import { askAboutBatches } from './batches.ts';
 import { classifyExtraItems, pairChangedItems, withdrawLettersOfChangedItems } from './changes.ts';
 import type { OutputDiff } from './classification.ts';
-import { excuseDeadLetters, mayBeDeadLettered, proposedDestinations } from './dead-letters.ts';
+import { excuseDeadLetters, proposedDestinations, withLetters } from './dead-letters.ts';
 import type { Evidence } from './evidence.ts';
 import { checkGeneratedIds, noteDuplicateIds } from './generated-ids.ts';
 import { askAboutIgnoredValues } from './ignored-values.ts';
@@ -37,7 +37,7 @@ export function* diffOutputsInSteps(reference: readonly ExpectedOutput[], eviden
 
   // A missing item is not lost if a dead letter holds it or its input.
   diffs = yield* excuseDeadLetters(diffs, reference, evidence);
-  const hasDeadLetters = diffs.some(mayBeDeadLettered);
+  const hasDeadLetters = diffs.flatMap(withLetters).length > 0;
   const deadLetterOutputs = [...evidence.deadLetterOutputs, ...proposedDestinations(diffs)];
   yield;
 

@@ -12,9 +12,8 @@ export interface Evidence {
   readonly deadLetterOutputs: readonly string[];
   /** The topics that the application reads, excluding lookup tables, whose records cause no output. */
   readonly readTopics: ReadonlySet<string>;
+  /** Includes those to which the broker writes the dead letters of the application's share groups. */
   readonly writtenTopics: ReadonlySet<string>;
-  /** The topics to which the broker writes the dead letters of the application's share groups. */
-  readonly queueLetterTopics: ReadonlySet<string>;
   readonly transactionalTopics: ReadonlySet<string>;
   /** By request number. A request that was never sent has no entry. */
   readonly requests: ReadonlyMap<number, RequestOutcome>;

@@ -1,6 +1,6 @@
 /** A generated ID may have any value, but IDs that are equal in the reference must be equal in the run (ADR 0141). */
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { generatedIdsOf, type IdField, identifier, overlap } from '../outputs/expected.ts';
+import { generatedIdsOf, type IdField, identifier, originalsOf } from '../outputs/expected.ts';
 import { isPrimaryKey, isSmallNumber } from '../outputs/generated.ts';
 import { describeItem, type Item, isRecord, isWithin, nameOf } from '../outputs/item.ts';
 import type { IdMismatch, OutputDiff, Question } from './classification.ts';
@@ -62,7 +62,6 @@ export function idsThatDifferInDuplicates({ expected, actual, duplicates }: Outp
     return [];
   }
   const identify = identifier(expected);
-  const originals = Map.groupBy(expected.items, identify);
   const copies = Map.groupBy(actual, identify);
 
   const paths = [...new Set(duplicates)].flatMap((item) => {
@@ -70,10 +69,10 @@ export function idsThatDifferInDuplicates({ expected, actual, duplicates }: Outp
       const ids = items.flatMap((each) => generatedIdsOf(each, expected)).filter((id) => id.path === path);
       return new Set(ids.map(({ value }) => value)).size;
     };
-    const identity = identify(item);
+    const written = copies.get(identify(item));
     return generatedIdsOf(item, expected)
       .map(({ path }) => path)
-      .filter((path) => countValues(copies.get(identity), path) > countValues(originals.get(identity), path));
+      .filter((path) => countValues(written, path) > countValues(originalsOf(item, expected), path));
   });
   return [...new Set(paths)].filter((path) => !TRACING.test(path));
 }
@@ -121,7 +120,7 @@ function divergingPairs(equal: readonly Occurrence[], targetsOf: typeof targetsO
       const isOther = (target: Occurrence): boolean => target !== source;
       const target = targets.find(isOther);
       const isStillEqual = byValues.some(
-        ([values, alike]) => alike.some(isOther) && overlap(values, source.actualValues),
+        ([values, alike]) => alike.some(isOther) && !values.isDisjointFrom(source.actualValues),
       );
       return target === undefined || isStillEqual ? [] : [[source, target]];
     });

@@ -1,9 +1,14 @@
 /** An idempotency key shows that a call is meant to happen once. Under another key, the API applies it again. */
-import { identifier } from '../outputs/expected.ts';
+import { memoize } from '../../common/collections/get-or-insert.ts';
+import { identifier, originalsOf } from '../outputs/expected.ts';
 import type { Item } from '../outputs/item.ts';
 import type { OutputDiff } from './classification.ts';
 
 export const WITH_NEW_KEY = 'with a different idempotency key';
+
+const keyCountOf = memoize(
+  (calls: readonly Item[]) => new Set(calls.flatMap((call) => call.idempotencyKey ?? [])).size,
+);
 
 /** Returns the repeated calls that were applied under more idempotency keys than in the reference. */
 export function repeatedWithNewKey({ expected, actual, duplicates }: OutputDiff): Item[] {
@@ -12,15 +17,9 @@ export function repeatedWithNewKey({ expected, actual, duplicates }: OutputDiff)
   }
 
   const identify = identifier(expected);
-  const keyCounts = (items: readonly Item[]): Map<string, number> => {
-    const keyed = items.filter(({ idempotencyKey }) => idempotencyKey !== undefined);
-    const counts = Array.from(Map.groupBy(keyed, identify), ([identity, calls]) => {
-      const keys = new Set(calls.map(({ idempotencyKey }) => idempotencyKey));
-      return [identity, keys.size] as const;
-    });
-    return new Map(counts);
-  };
-  const usual = keyCounts(expected.items);
-  const found = keyCounts(actual);
-  return duplicates.filter((item) => (found.get(identify(item)) ?? 0) > (usual.get(identify(item)) ?? 1));
+  const copies = Map.groupBy(actual, identify);
+  return duplicates.filter((item) => {
+    const usual = Math.max(1, keyCountOf(originalsOf(item, expected) ?? []));
+    return keyCountOf(copies.get(identify(item)) ?? []) > usual;
+  });
 }

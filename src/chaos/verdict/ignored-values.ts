@@ -2,7 +2,7 @@
 import { memoize } from '../../common/collections/get-or-insert.ts';
 import { splitIgnore } from '../options.ts';
 import { isAllowed } from '../outputs/allowed-values.ts';
-import { identifier, valuesAt } from '../outputs/expected.ts';
+import { originalsOf, valuesAt } from '../outputs/expected.ts';
 import { isNamedAsTime } from '../outputs/generated.ts';
 import { describeItem, fieldsOf, type Item, isWithin } from '../outputs/item.ts';
 import { isInOutput } from '../outputs/scope.ts';
@@ -16,8 +16,6 @@ export function askAboutIgnoredValues(diff: OutputDiff): OutputDiff {
   if (limited.length === 0) return diff;
 
   const limitedPaths = limited.map(({ subject }) => subject);
-  const identify = identifier(expected);
-  const byIdentity = Map.groupBy(expected.items, identify);
   const usualFields = memoize((originals: readonly Item[]) => new Set(originals.flatMap(fieldsOf).map(String)));
 
   const isOutside = (item: Item, path: string, value: string): boolean => {
@@ -30,7 +28,7 @@ export function askAboutIgnoredValues(diff: OutputDiff): OutputDiff {
   };
 
   const questions = actual.flatMap((item) => {
-    const originals = byIdentity.get(identify(item));
+    const originals = originalsOf(item, expected);
     if (originals === undefined) return [];
 
     const unusual = fieldsOf(item).filter(

@@ -2,7 +2,6 @@
  * Judges the order of the rows in a JSON list of `--state`. Such a list may be a table, whose order is free, or a history.
  * So only the rows of one input key must keep their order, and only if all runs without faults agree on it (ADR 0141).
  */
-import { memoize } from '../../common/collections/get-or-insert.ts';
 import { someOf } from '../../common/text/wording.ts';
 import { differenceOf, orderIn, type Reordering } from '../outputs/compare.ts';
 import { type ExpectedOutput, identifier, mayHoldId } from '../outputs/expected.ts';
@@ -11,7 +10,7 @@ import { mapInSteps, type Steps } from '../outputs/steps.ts';
 import type { OutputDiff, Question } from './classification.ts';
 import { type Evidence, mayBeOverwritten } from './evidence.ts';
 import { askAboutInterleaving } from './order.ts';
-import { type Origins, originsOf, partitionOf } from './origins.ts';
+import { type Origins, originsOf, partitionOf, placesBy } from './origins.ts';
 
 /** The rows of one list that may belong to one entity. */
 interface Sequence {
@@ -62,17 +61,7 @@ export function* checkListOrder(diff: OutputDiff, evidence: Evidence): Steps<Out
   };
 }
 
-/** The input keys from which a row may stem, and those that hold all of its possible inputs in some topic. */
-const keysOf = memoize(({ byTopic }: Origins) => {
-  const keyOf = (record: Item): string | null =>
-    record.key ? `${partitionOf(record)} ${JSON.stringify(record.key)}` : null;
-  const ofTopics = byTopic.map((records) => [...new Set(records.map(keyOf))]);
-  const certain = ofTopics.filter(({ length }) => length === 1).flat();
-  return {
-    possible: new Set(ofTopics.flat().filter((key) => key !== null)),
-    certain: certain.filter((key) => key !== null),
-  };
-});
+const keysOf = placesBy((record) => (record.key ? `${partitionOf(record)} ${JSON.stringify(record.key)}` : null));
 
 function sequencesIn(list: readonly Item[], findOrigins: FindOrigins, expected: ExpectedOutput): Sequence[] {
   // A row such as {"status": "sent"} resembles the input of many keys, but the rest of its list may tell which it is.

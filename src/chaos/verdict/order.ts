@@ -1,11 +1,10 @@
 /** Classifies differences in the order of a key's updates. */
-import { memoize } from '../../common/collections/get-or-insert.ts';
 import { reorderings as findReorderings, latestByKey, type Reordering } from '../outputs/compare.ts';
 import { identifier } from '../outputs/expected.ts';
 import { describeItem, type Item, isPutOrDelete, keyOf, nameOf } from '../outputs/item.ts';
 import { accepting, type OutputDiff, type Question } from './classification.ts';
 import type { Evidence } from './evidence.ts';
-import { type Origins, originsOf, partitionOf } from './origins.ts';
+import { type Origins, originsOf, partitionOf, placesBy } from './origins.ts';
 
 /**
  * Asks about each missing PUT or DELETE whose path ends with the right one. It is not excused, because some APIs use one
@@ -81,18 +80,14 @@ export function askAboutInterleaving(reordering: Reordering, text: string): Ques
   return { problem: 'stale', item, text, shown: { reorderings: [reordering] }, answer: accepting('interleaved', item) };
 }
 
-/** The partitions from which an output may stem, and those that hold all of its possible inputs in some topic. */
-const partitionsOf = memoize(({ byTopic }: Origins) => {
-  const ofTopics = byTopic.map((records) => [...new Set(records.map(partitionOf))]);
-  return { possible: ofTopics.flat(), certain: ofTopics.filter(({ length }) => length === 1).flat() };
-});
+const partitionsOf = placesBy(partitionOf);
 
 /** @param origins those of each update */
 function countPartitions(origins: readonly Origins[]): 'one' | 'several' | 'unknown' {
   const updates = origins.map(partitionsOf);
-  const partitions = [...new Set(updates.flatMap(({ possible }) => possible))];
+  const partitions = [...new Set(updates.flatMap(({ possible }) => [...possible]))];
   const isCertain = (partition: string): boolean => updates.every(({ certain }) => certain.includes(partition));
-  const isPossible = (partition: string): boolean => updates.every(({ possible }) => possible.includes(partition));
+  const isPossible = (partition: string): boolean => updates.every(({ possible }) => possible.has(partition));
 
   // Without input records, the updates come from requests, which are sent one at a time.
   if (partitions.length === 0 || partitions.some(isCertain)) {

@@ -96,6 +96,15 @@ function findOrigins(item: Item, evidence: Evidence, ignored: readonly string[])
   });
 }
 
+/** Returns a function that finds the places from which an output may stem, and those that hold all its origins in a topic. */
+export function placesBy(placeOf: (record: Item) => string | null) {
+  return memoize(({ byTopic }: Origins) => {
+    const ofTopics = byTopic.map((records) => [...new Set(records.map(placeOf))]);
+    const named = (lists: typeof ofTopics): string[] => lists.flat().filter((place) => place !== null);
+    return { possible: new Set(named(ofTopics)), certain: named(ofTopics.filter(({ length }) => length === 1)) };
+  });
+}
+
 export function partitionOf({ topic, partition }: Item): string {
   return `${topic} ${partition}`;
 }

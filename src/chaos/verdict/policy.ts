@@ -21,10 +21,6 @@ export function isAccepted(problem: Problem, { accept = [] }: ChaosFlags, fault?
   return isListed(problem, accept, fault, item);
 }
 
-export function isRejected(problem: Problem, { reject = [] }: ChaosFlags, fault?: string, item?: Item): boolean {
-  return isListed(problem, reject, fault, item);
-}
-
 /** The name under which the user has answered yes to a question, or accepted its problem. Null if neither. */
 export function acceptedAs({ problem, item, answer }: Question, flags: ChaosFlags, fault?: string): Problem | null {
   if (answer?.option === 'accept' && isAccepted(answer.problem, flags, fault, answer.item)) {
@@ -35,11 +31,11 @@ export function acceptedAs({ problem, item, answer }: Question, flags: ChaosFlag
 
 /** A yes takes precedence, because it names one question, while a no covers all about a problem in an output. */
 export function isAnsweredNo(question: Question, flags: ChaosFlags, fault?: string): boolean {
-  return isRejected(question.problem, flags, fault, question.item) && acceptedAs(question, flags, fault) === null;
+  return isListed(question.problem, flags.reject, fault, question.item) && acceptedAs(question, flags, fault) === null;
 }
 
 /** An entry that names a fault or an output applies only to a problem that has one. */
-function isListed(problem: Problem, entries: readonly string[], fault?: string, item?: Item): boolean {
+function isListed(problem: Problem, entries: readonly string[] = [], fault?: string, item?: Item): boolean {
   return entries.map(parseAccept).some((entry) => {
     const matchesFault = entry.fault === undefined || entry.fault === fault;
     const matchesOutput = entry.output === undefined || (item !== undefined && isInOutput(item, entry.output));

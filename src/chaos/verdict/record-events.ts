@@ -76,27 +76,14 @@ const CALL_EVENTS: Partial<Record<CallEvent['outcome'], RecordEvent>> = {
 const NOTHING_IGNORED: readonly string[] = [];
 const recordsOf = memoize(({ records }: Origins) => new Set(records));
 
-/** The events of the last attempt to process an input before its commit. Empty if it was never delivered. */
-export function eventsOf(input: Input, evidence: Evidence): RecordEvent[] {
-  return new Tracker(input, evidence).events;
-}
-
-/** The requests and calls that involve an input, in all attempts. */
-export function entriesOf(input: Input, evidence: Evidence): Entry[] {
-  return new Tracker(input, evidence).entries;
-}
-
-export function occurs(sequence: Sequence, events: readonly RecordEvent[]): boolean {
-  const steps = sequence.map((step) => [step].flat());
-  let matched = 0;
-  for (const event of events) {
-    if (steps[matched]?.includes(event)) matched++;
-  }
-  return matched === steps.length;
+export function track(input: Input, evidence: Evidence): Pick<Tracker, 'events' | 'entries'> {
+  return new Tracker(input, evidence);
 }
 
 class Tracker {
+  /** The events of the last attempt to process the input before its commit. Empty if it was never delivered. */
   events: RecordEvent[] = [];
+  /** The requests and calls that involve the input, in all attempts. */
   readonly entries: Entry[] = [];
   readonly #input: Input;
   readonly #evidence: Evidence;

@@ -1,11 +1,12 @@
 /** What a run as a whole can show, for the table of causes. */
+import { includesInOrder } from '../outputs/compare.ts';
 import { identifier } from '../outputs/expected.ts';
 import { type Item, isCall, isRecord, isRow } from '../outputs/item.ts';
 import { COMMITS, type Trait } from '../run/history.ts';
 import type { OutputDiff } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { originsOf } from './origins.ts';
-import { entriesOf, eventsOf, MAX_EXAMINED, occurs } from './record-events.ts';
+import { MAX_EXAMINED, track } from './record-events.ts';
 
 interface Failure extends Evidence {
   readonly evidence: Evidence;
@@ -46,9 +47,10 @@ const DERIVED = {
 } satisfies Record<string, (run: Failure) => boolean>;
 
 export type Sign = Trait | keyof typeof DERIVED;
+/** Tells whether a run shows a sign. */
+export type Shows = (sign: Sign) => boolean;
 
-/** Returns a function that tells whether the run shows a sign. */
-export function signsOf(diffs: readonly OutputDiff[], evidence: Evidence): (sign: Sign) => boolean {
+export function signsOf(diffs: readonly OutputDiff[], evidence: Evidence): Shows {
   const missing = diffs.flatMap((diff) => diff.missing);
   const others = diffs.flatMap((diff) => [...diff.duplicates, ...diff.reorderings.flatMap(({ expected }) => expected)]);
   const run = { ...evidence, evidence, diffs, missing, affected: [...missing, ...others] };
@@ -83,9 +85,9 @@ function defersCalls({ missing, readTopics, outputs, traits, evidence }: Failure
 
   const inputs = [...readTopics].flatMap((topic) => outputs.get(topic)?.slice(0, MAX_EXAMINED) ?? []);
   const called = inputs
-    .map((record) => eventsOf({ record }, evidence))
+    .map((record) => track({ record }, evidence).events)
     .filter((events) => events.includes('call-succeeded') && events.includes('restarted') === traits.has('restarted'));
-  const deferred = called.filter((events) => !occurs(['call-succeeded', 'committed'], events));
+  const deferred = called.filter((events) => !includesInOrder(events, ['call-succeeded', 'committed']));
   return deferred.filter((events) => events.includes('committed')).length > called.length / 2;
 }
 
@@ -111,8 +113,8 @@ function hasSecondResult({ extra, missing, expected }: OutputDiff, evidence: Evi
   const isSecond = (item: Item): boolean => {
     const [record, ...others] = inputsOf(item);
     if (record === undefined || others.length > 0) return false;
-    const deliveries = entriesOf({ record }, evidence).filter(({ request }) => request?.api === 'Fetch');
-    return deliveries.length > 1 && expected.items.some((each) => inputsOf(each).includes(record));
+    const deliveries = track({ record }, evidence).entries.filter(({ request }) => request?.api === 'Fetch');
+    return deliveries.length > 1 && [...new Set(expected.items.map(inputsOf))].some((each) => each.includes(record));
   };
   return missing.length === 0 && extra.slice(0, MAX_EXAMINED).some(isSecond);
 }

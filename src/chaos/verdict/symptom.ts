@@ -5,7 +5,7 @@ import type { OutputDiff } from './classification.ts';
 import type { Evidence } from './evidence.ts';
 import { originsOf } from './origins.ts';
 import { type Input, MAX_EXAMINED } from './record-events.ts';
-import { signsOf } from './signs.ts';
+import type { Shows } from './signs.ts';
 import { changedNumbersIn, shiftOf } from './totals.ts';
 
 /** A wrong number replaces the problem. It is a total if the history shows that it lacks an effect, or has one twice. */
@@ -22,8 +22,7 @@ interface Affected {
 /** As many as the report lists. */
 const MAX_SUSPECTS = 5;
 
-export function symptomOf(problem: Problem, diffs: readonly OutputDiff[], evidence: Evidence): Affected {
-  const shows = signsOf(diffs, evidence);
+export function symptomOf(problem: Problem, diffs: readonly OutputDiff[], evidence: Evidence, shows: Shows): Affected {
   const inputsOf = (select: (diff: OutputDiff) => readonly Item[]): Input[][] =>
     diffs.flatMap((diff) =>
       select(diff)

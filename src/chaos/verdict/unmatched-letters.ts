@@ -42,11 +42,7 @@ export function* assignLetters(
     anonymous.shift();
   }
 
-  const lettersNaming = new Map<Item, Item[]>();
-  for (const [letter, inputs] of namedInputs) {
-    for (const input of inputs) getOrInsert(lettersNaming, input, () => []).push(letter);
-  }
-
+  const lettersNaming = new InvertedIndex(namedInputs.keys(), (letter) => namedInputs.get(letter)!);
   const pool = new AnonymousLetters(anonymous);
   for (const effects of byInput.values()) {
     const items = effects.filter((item) => missing.has(item));
@@ -59,7 +55,7 @@ export function* assignLetters(
     const lists = new Set(items.flatMap((item) => missing.get(item)!));
     const holding = new Set([...lists].flatMap((list) => list.slice(0, needed)));
     // The letter for a batch counts once for each input that it names.
-    const naming = inputs.flatMap((input) => lettersNaming.get(input) ?? []);
+    const naming = inputs.flatMap((input) => lettersNaming.with(input));
     const letters = [...holding, ...naming, ...pool.take(needed - holding.size - naming.length, inputs)];
     for (const [index, item] of items.slice(0, letters.length * effectsPerLetter).entries()) {
       assigned.set(item, letters[Math.floor(index / effectsPerLetter)]!);
