@@ -72,7 +72,7 @@ async function takeSliceSnapshot(pass: Pass, all: readonly Topic[], options: Sli
   const topics = all.filter(({ role }) => role === 'data');
   const names = topics.map(({ name }) => name);
   const pending = await countDelayedMessages(cluster, names, summary.warn);
-  if (pending > 0) summary.omit(`a slice leaves out delayed messages, and ${count(pending, 'message')} are pending`);
+  if (pending > 0) summary.omit(`the slice leaves out ${count(pending, 'delayed message')}`);
 
   // Group offsets are read before the end offsets, so they never point past the archived records.
   const groups = await readGroups(cluster, new Set(names), summary.omit);
