@@ -532,6 +532,11 @@ const features: Suites = {
     files: ['features/backup/backup.test.ts'],
     short: '--short',
   },
+  slice: {
+    does: 'a test broker starts from a slice of Apache Kafka, and connected consumers read the same records in each test',
+    tier: 'nightly',
+    files: ['features/backup/slice.test.ts'],
+  },
   'rest-proxy': {
     does: "Confluent's REST Proxy client",
     tier: 'gate',
