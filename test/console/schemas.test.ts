@@ -26,6 +26,7 @@ test('both texts can be reconstructed from their diff, even if they are too larg
   const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c') });
   await fc.assert(fc.property(text, text, check));
   check('ab'.repeat(1500), 'ba'.repeat(1500));
+  check('a'.repeat(1500), 'b'.repeat(1500));
 });
 
 test('a diff collapses unchanged lines that are far from any change', () => {
