@@ -5,12 +5,12 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { UsageError } from '../commands/arguments.ts';
 import { ExitCode } from '../exit-code.ts';
 import { dumpFile } from './dump-file.ts';
 import { KafkaReport } from './kafka-report.ts';
 import { LineWriter } from './line-writer.ts';
 import type { DumpLogFlags } from './options.ts';
-import { UsageError } from '../commands/arguments.ts';
 import { type DumpOptions, dumpOptions } from './options.ts';
 import { formatVerdict, type Verdict } from './verdict.ts';
 
