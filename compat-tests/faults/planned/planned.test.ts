@@ -8,14 +8,18 @@
  *   --short          runs each operation once or twice, always with a paused follower
  */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { cpSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { onTestFinished, test } from 'vitest';
 import { faultsOf } from '../../../test/simulation/transactions/check-history.ts';
 import type { Read } from '../../../test/simulation/transactions/history.ts';
 import { kindsOf } from '../../cluster/support.ts';
 import type { Cluster } from '../../harness/cluster.ts';
+import { folder } from '../../harness/install.ts';
 import { requesterOf } from '../../harness/raw/connection.ts';
 import { committedRecords } from '../../harness/raw/read-committed.ts';
 import { isShort, scenarioCluster, suiteOptions } from '../../harness/suite.ts';
@@ -86,6 +90,54 @@ test('a transaction survives a move of its coordinator while a follower pauses',
     );
   }
 });
+
+test.skipIf(isShort)('the transactional kafkajs example bills each order once during rolling restarts', async () => {
+  const cluster = await scenarioCluster(kindsOf(options.against, REPLICAS), { settings: BROKER_SETTINGS });
+  const operator = new Operator(cluster, false);
+  await operator.createTopics(['orders', 'invoices'], PARTITIONS);
+
+  const service = spawn(process.execPath, [folder('../examples/node/billing-transactional.ts')], {
+    env: { ...process.env, KAFKA_BOOTSTRAP_SERVERS: cluster.address },
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  onTestFinished(() => void service.kill('SIGKILL'));
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const ordering = placeOrders(cluster, stop.signal);
+  ordering.catch(() => {});
+
+  const valuesOf = async (topic: string) =>
+    (await readAll(cluster, topic)).map(({ messages }) => messages.map(({ value }) => value));
+  await eventually(async () => assert.ok((await valuesOf('invoices')).flat().length > 0), RESUME_TIMEOUT_MS);
+  await operator.awaitInSync();
+  for (let round = 0; round < Number(options.rounds); round++) await operator.restartInTurn();
+  stop.abort();
+  await ordering;
+
+  const expected = (await valuesOf('orders')).map((orders) => orders.map((order) => `invoice for ${order}`));
+  await eventually(async () => assert.deepEqual(await valuesOf('invoices'), expected), RESUME_TIMEOUT_MS);
+  assert.equal(service.exitCode, null);
+  console.log(`${expected.flat().length} orders were billed`);
+});
+
+/** A retry may store an order twice. Each copy then needs its own invoice. */
+async function placeOrders(cluster: Cluster, signal: AbortSignal): Promise<void> {
+  const retry = { retries: 100, maxRetryTime: 1000 };
+  const kafka = new Kafka({ brokers: cluster.address.split(','), logLevel: logLevel.NOTHING, retry });
+  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+  await producer.connect();
+  try {
+    for (let number = 0; !signal.aborted; number++) {
+      await producer.send({
+        topic: 'orders',
+        messages: [{ partition: number % PARTITIONS, value: `order-${number}` }],
+      });
+      await sleep(50);
+    }
+  } finally {
+    await producer.disconnect();
+  }
+}
 
 /** Runs the operations on a new cluster. The same clients work through all of them. */
 async function run({ pausesFollower }: { pausesFollower: boolean }, operations: Operation[]): Promise<void> {
