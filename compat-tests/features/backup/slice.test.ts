@@ -3,13 +3,14 @@
  * Consumers that stay connected to a test broker must then read the same decoded records in each of ten tests.
  */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { globSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { startBroker } from 'samsa-kafka';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { outputOf, samsaCommand, samsaScript } from '../../harness/commands.ts';
+import { type Command, outputOf, samsaCommand, samsaScript } from '../../harness/commands.ts';
 import { folder, pythonWith } from '../../harness/install.ts';
+import { jarsOf, quickJvm } from '../../harness/java/jvm.ts';
 import { scenarioBroker, step } from '../../harness/suite.ts';
 import { eventually, HANG_MS } from '../../harness/wait.ts';
 
@@ -130,4 +131,20 @@ step('so does a connected librdkafka consumer in pytest', async () => {
   const file = folder('features/backup/test_slice.py');
   const report = await outputOf([pythonWith('features/backup'), '-B', '-m', 'pytest', ...plugins, file], { env });
   assert.match(report, new RegExp(` ${TESTS} passed`));
+});
+
+step('so does a connected Java consumer in JUnit', async () => {
+  const extension = folder('../integrations/jvm/src/main');
+  const classPath = [directory, join(extension, 'resources'), jarsOf('../integrations/jvm/pom.xml')].join(delimiter);
+  const sources = [
+    ...globSync(join(extension, '**/*.java')),
+    folder('features/backup/SliceTest.java'),
+    folder('packaging/jvm/RunTests.java'),
+  ];
+  const options = ['-proc:none', '-cp', classPath, '-d', directory];
+  await outputOf(['javac', '-J-XX:TieredStopAtLevel=1', ...options, ...sources]);
+
+  const command: Command = ['java', ...quickJvm, '-cp', classPath, 'RunTests', 'slice'];
+  const report = await outputOf(command, { cwd: directory, env: environment() });
+  assert.equal(report.match(/^ok theConsumerReadsTheSlice/gm)?.length, TESTS, report);
 });
