@@ -158,7 +158,7 @@ describe('a records file', () => {
     ['a declared schema, in eight bytes', Buffer.from([0, 0, 0, 0, 1, 4, 65, 65]), [order('id')]],
     ['a schema that the application registers', Buffer.from([0, 0, 0, 0, 2, 2, 65]), []],
   ])('is refused if its schema ID could go to %s', async (_, value, schemas) => {
-    await expect(load(value, schemas)).rejects.toThrow(/line 1 has a value with schema ID \d.*Take a slice/);
+    await expect(load(value, schemas)).rejects.toThrow(/line 1 has a value with schema ID \d.*with a slice/);
   });
 
   test.each([42n, 50_000_000n, 1_800_000_000_000n])('may have the 64-bit integer %d', async (number) => {

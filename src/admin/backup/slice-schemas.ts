@@ -7,15 +7,21 @@ import { topicOfSubject } from '../copy/schema-selection.ts';
 /** A schema ID, or a GUID. */
 export type SchemaId = number | string;
 
+export interface SchemaUse {
+  readonly id: SchemaId;
+  /** False if the key or value could as well be a 64-bit integer without a schema. */
+  readonly isCertain: boolean;
+}
+
 const DEFAULT_CONTEXT = '.';
 
 /**
- * Returns the registry records of the schemas with these IDs, of the topics' plain schemas, of their references, and of
+ * Returns the registry records of the schemas in use, of the topics' plain schemas, of their references, and of
  * their subjects' configs. All other IDs stay reserved, so that none of them is given to another schema.
  */
 export function usedSchemas(
   registry: RegistrySnapshot,
-  ids: ReadonlySet<SchemaId>,
+  uses: readonly SchemaUse[],
   topics: ReadonlySet<string>,
 ): SchemaRecord[] {
   const entries = [...registry.entries.values()].filter(({ value, isValid }) => value !== null && isValid);
@@ -25,7 +31,13 @@ export function usedSchemas(
   const byGuid = Map.groupBy(versions, (entry): SchemaId => contentOf(entry).guid);
   const isOfTopics = ({ subject }: Entry): boolean => topics.has(topicOfSubject(subject ?? '') ?? '');
 
-  const used = new Set([...ids].flatMap((id) => preferred(byId.get(id) ?? byGuid.get(id) ?? [], isOfTopics)));
+  const versionsFor = ({ id, isCertain }: SchemaUse): Entry[] => {
+    const found = byId.get(id) ?? byGuid.get(id) ?? [];
+    // An integer must not bring an unrelated schema into the slice.
+    return isCertain ? preferred(found, isOfTopics) : found.filter(isOfTopics);
+  };
+
+  const used = new Set(uses.flatMap(versionsFor));
   const use = (subject: string | undefined, version = -1): void => {
     const all = bySubject.get(subject ?? null) ?? [];
     const found =

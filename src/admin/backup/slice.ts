@@ -20,13 +20,13 @@ import { reportUnselected, selectAndCheckTopics } from './backup-selection.ts';
 import { captureOffsets, countDelayedMessages } from './backup-snapshot.ts';
 import { readGroups } from './cluster-state.ts';
 import { copyLog, emptyLog } from './copy-log.ts';
-import { type SchemaId, usedSchemas } from './slice-schemas.ts';
+import { type SchemaId, type SchemaUse, usedSchemas } from './slice-schemas.ts';
 import { type Selection, type SliceBounds, selectRecords } from './slice-selection.ts';
 import { transferEach } from './transfer.ts';
 
 export interface SliceOptions extends BackupOptions, SliceBounds {
-  /** The IDs of the schemas with which a record's key and value were written. */
-  readonly schemaIdsOf: (record: Record) => readonly SchemaId[];
+  /** The schemas with which a record's key and value were written. */
+  readonly schemasOf: (record: Record) => readonly SchemaUse[];
 }
 
 /** Most repositories ignore `*.log`, which would leave the records out of the commit. */
@@ -55,9 +55,9 @@ export async function takeSlice(cluster: Cluster, store: Store, options: SliceOp
     return { id: null, ...summarize(pass, snapshot, { newOffsets }), copiedBytes: 0, totalBytes: null };
   }
 
-  const schemaIds = await copySelected(pass, selections, options);
+  const uses = await copySelected(pass, selections, options);
   const registry = topics.find(({ role }) => role === 'schemas');
-  const copied = await withSchemas(pass, snapshot, registry, schemaIds);
+  const copied = await withSchemas(pass, snapshot, registry, uses);
 
   const backup = { ...backupMetadata(pass, copied, []), isSlice: true };
   await store.put('.gitignore', bytesSource(Buffer.from(GIT_IGNORE)));
@@ -116,15 +116,15 @@ function raisedTo(startOffset: number, position: GroupOffset): GroupOffset {
   return { ...position, offset: startOffset, metadata: '', ...(states && { states }) };
 }
 
-/** Archives the selected records, and returns the schema IDs that they use. */
+/** Archives the selected records, and returns the schemas that they use. */
 async function copySelected(
   pass: Pass,
   selections: ReadonlyMap<Job, Selection>,
   options: SliceOptions,
-): Promise<Set<SchemaId>> {
+): Promise<SchemaUse[]> {
   const { cluster, archive } = pass;
   const jobs = [...selections.keys()];
-  const schemaIds = new Set<SchemaId>();
+  const uses = new Map<SchemaId, SchemaUse>();
   const refusals = new Map<string, string>();
 
   const total = jobs.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0);
@@ -134,7 +134,7 @@ async function copySelected(
 
       const { isCommitted, startOffset } = selections.get(job)!;
       const kept = isCommitted(batch) ? [...records(batch)].filter(({ offset }) => offset >= startOffset) : [];
-      for (const id of kept.flatMap(options.schemaIdsOf)) schemaIds.add(id);
+      for (const use of kept.flatMap(options.schemasOf)) if (use.isCertain || !uses.has(use.id)) uses.set(use.id, use);
       return kept.length === batch.count ? batch : withOnly(kept, batch);
     };
 
@@ -159,7 +159,7 @@ async function copySelected(
   if (!copiedIds.isSubsetOf(topicIds)) throw deletedMeanwhile();
 
   recordUnrestorable(pass, await exposedToCompaction(cluster, jobs), { refusals });
-  return schemaIds;
+  return [...uses.values()];
 }
 
 function deletedMeanwhile(): BackupError {
@@ -180,7 +180,7 @@ async function withSchemas(
   { cluster, archive, options, summary }: Pass,
   snapshot: Snapshot,
   registry: Topic | undefined,
-  schemaIds: ReadonlySet<SchemaId>,
+  uses: readonly SchemaUse[],
 ): Promise<Snapshot> {
   if (snapshot.jobs.length < snapshot.topics.reduce((sum, { partitions }) => sum + partitions, 0)) {
     throw deletedMeanwhile();
@@ -191,7 +191,7 @@ async function withSchemas(
   }
 
   const source = await cluster.retrying(() => readRegistry(cluster, registry.name));
-  const used = usedSchemas(source.snapshot, schemaIds, new Set(snapshot.topics.map(({ name }) => name)));
+  const used = usedSchemas(source.snapshot, uses, new Set(snapshot.topics.map(({ name }) => name)));
   const batches = used.map(({ key, value }, baseOffset) =>
     buildBatch([{ timestamp: snapshot.timeMs, key: Buffer.from(key), value: Buffer.from(value!) }], { baseOffset }),
   );

@@ -9,6 +9,7 @@ import { takeBackup } from '../../admin/backup/backup.ts';
 import { listBackups as list, prune, verify } from '../../admin/backup/maintenance.ts';
 import { restore as restoreFrom } from '../../admin/backup/restore.ts';
 import { takeSlice } from '../../admin/backup/slice.ts';
+import type { SchemaUse } from '../../admin/backup/slice-schemas.ts';
 import type { TransferOptions } from '../../admin/backup/transfer.ts';
 import { parseTime } from '../../client/consume/offset-spec.ts';
 import { formatGuid } from '../../client/schemas/schema-content.ts';
@@ -17,7 +18,7 @@ import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts'
 import { directoryOf, openStore } from '../../common/storage/open-store.ts';
 import type { OutageRetries, Store } from '../../common/storage/store.ts';
 import { count } from '../../common/text/wording.ts';
-import { PARTS, schemaMark } from '../../services/schema-registry/wire.ts';
+import { mayBeInteger, PARTS, schemaMark } from '../../services/schema-registry/wire.ts';
 import { ExitCode } from '../exit-code.ts';
 import { printAcls } from './acl.ts';
 import { parseAssignment, parseConfig, UsageError } from './arguments.ts';
@@ -55,7 +56,7 @@ export function backup(session: Session, flags: BackupFlags): Promise<number> {
       if (store.name.startsWith('file:')) refuseLogDirectory(directoryOf(store.name));
       const options = { ...flags, ...transfer, topics: patternsOf(flags) };
       const result = isSlice
-        ? await takeSlice(cluster, store, { ...options, sinceMs, schemaIdsOf })
+        ? await takeSlice(cluster, store, { ...options, sinceMs, schemasOf })
         : await takeBackup(cluster, store, options);
       const { id, topics, groups, acls, hasSchemas, copiedBytes, totalBytes, warnings } = result;
       finish(session, result, warnings);
@@ -76,9 +77,12 @@ export function backup(session: Session, flags: BackupFlags): Promise<number> {
   );
 }
 
-function schemaIdsOf(record: Record): (number | string)[] {
-  const ids = PARTS.flatMap((part) => schemaMark(record, part)?.id ?? []);
-  return ids.map((id) => (typeof id === 'number' ? id : formatGuid(id)));
+function schemasOf(record: Record): SchemaUse[] {
+  const marks = PARTS.flatMap((part) => schemaMark(record, part) ?? []);
+  return marks.map((mark) => ({
+    id: typeof mark.id === 'number' ? mark.id : formatGuid(mark.id),
+    isCertain: !mayBeInteger(mark),
+  }));
 }
 
 /** Throws if the path is a broker's log directory, or is inside one. */

@@ -7,13 +7,12 @@ import { MAX_LINE_BYTES, type NumberedLines, splitLines, TOO_LONG } from '../rec
 import { fromBytes } from '../records/json/json-values.ts';
 import { parseJsonLine } from '../records/messages/json-lines.ts';
 import { toMessage } from '../records/messages/messages.ts';
-import { type MessagePart, PARTS, schemaMark } from '../schema-registry/wire.ts';
+import { type MessagePart, mayBeInteger, PARTS, schemaMark } from '../schema-registry/wire.ts';
 import type { InitRecord, InitTopic } from './init-state.ts';
 
 const CSV_EXTENSION = /\.[ct]sv$/i;
 /** A new registry counts from 1, so it will hardly give a higher ID to another schema. */
 const MAX_REISSUED_ID = 1000;
-const LONG_BYTES = 8;
 
 /** Returns the topic with the settings that its file implies, and without the reference to the file. */
 export function withFileDefaults({ recordsFile, ...topic }: InitTopic): InitTopic {
@@ -95,8 +94,9 @@ function recordOf(
     const id = reissuedId({ key: ownKey, value, headers }, part, schemaCount);
     if (id === undefined) continue;
     throw new TypeError(
-      `${where} has a ${part} with schema ID ${id}, which this broker may give to another schema. Take a slice with ` +
-        `samsa backup --last N, which keeps the IDs, and name it as backup. Or export with --decode, and set ${part}Schema`,
+      `${where} has a ${part} with schema ID ${id}, which this broker may give to another schema. Export with ` +
+        `--decode, declare the schema, and set ${part}Schema. Or replace this file with a slice, which keeps the IDs: ` +
+        'take it with samsa backup --last N, and name it as backup',
     );
   }
 
@@ -118,7 +118,7 @@ function reissuedId(record: Parameters<typeof schemaMark>[0], part: MessagePart,
   const mark = schemaMark(record, part);
   if (typeof mark?.id !== 'number' || mark.id < 1) return undefined;
 
-  // A 64-bit integer also starts with a zero byte, so it counts only if a declared schema would decode it.
-  const highestId = record[part]?.length === LONG_BYTES ? schemaCount : Math.max(MAX_REISSUED_ID, schemaCount);
+  // What may be an integer counts only if a declared schema would decode it.
+  const highestId = mayBeInteger(mark) ? schemaCount : Math.max(MAX_REISSUED_ID, schemaCount);
   return mark.id <= highestId ? mark.id : undefined;
 }

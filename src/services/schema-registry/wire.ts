@@ -48,6 +48,7 @@ type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;
  */
 export const ID_BYTES = 5;
 const GUID_BYTES = 17;
+const LONG_BYTES = 8;
 
 export const SCHEMA_ID_HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const;
 
@@ -70,6 +71,11 @@ export function schemaMark(message: Content, part: MessagePart): SchemaMark | un
     return { id: bytes.subarray(1, GUID_BYTES), bytes, prefixBytes: GUID_BYTES };
   }
   return undefined;
+}
+
+/** A 64-bit integer also starts with a zero byte, so its next four bytes look like a schema ID. */
+export function mayBeInteger({ bytes }: SchemaMark): boolean {
+  return bytes.length === LONG_BYTES;
 }
 
 export function idHeaderOf({ headers }: Content, part: MessagePart): Buffer | null | undefined {

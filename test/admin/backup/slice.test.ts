@@ -109,6 +109,27 @@ describe('a slice', () => {
     expect(await copy.broker.produce('orders', { value: 'next', partition: 1 })).toMatchObject({ offset: 1 });
   });
 
+  test('does not take a 64-bit integer for the ID of an unrelated schema', async () => {
+    const { broker, json } = await startNode({
+      init: {
+        schemas: [
+          { subject: 'SECRET-topic-value', schema: avro('SECRET_Schema') },
+          { subject: 'orders-value', schema: avro('Order') },
+        ],
+      },
+    });
+    // The key starts like schema ID 1, and the value has eight bytes too.
+    const key = Buffer.alloc(8);
+    key.writeBigInt64BE(20_000_000n);
+    await broker.produce('orders', { key, value: { f: 'ab' } }, { valueSchema: {} });
+    const slice = temporaryDirectory();
+    await json('backup', '--last', '1', '--to', slice);
+
+    expect(contentOf(slice)).not.toContain('SECRET');
+    const copy = await restored(slice);
+    expect(await copy.broker.records('orders', { decode: true })).toMatchObject([{ key, value: { f: 'ab' } }]);
+  });
+
   test("has a topic's plain schema", async () => {
     const topic = { name: 'orders', valueSchema: { subject: 'order', plain: true } };
     const { json } = await startNode({
