@@ -169,27 +169,23 @@ export interface MirrorAppend {
  */
 export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, skipTo = 0): Generator<MirrorAppend> {
   let parts: Buffer[] = [];
-  let bytes = 0;
   let workBytes = 0;
   let baseOffset = endOffset;
   let nextOffset = endOffset;
   for (const part of withoutGaps(batches, endOffset, skipTo)) {
     const isFull = workBytes + part.workBytes > MAX_APPEND_BYTES || part.nextOffset - baseOffset > MAX_APPEND_OFFSETS;
     if (isFull && parts.length > 0) {
-      yield { records: join(parts, bytes), baseOffset, nextOffset };
+      yield { records: joinBuffers(parts), baseOffset, nextOffset };
       parts = [];
-      bytes = 0;
       workBytes = 0;
       baseOffset = nextOffset;
     }
 
-    const records = part.records();
-    parts.push(records);
-    bytes += records.length;
+    parts.push(part.records());
     workBytes += part.workBytes;
     ({ nextOffset } = part);
   }
-  if (parts.length > 0) yield { records: join(parts, bytes), baseOffset, nextOffset };
+  if (parts.length > 0) yield { records: joinBuffers(parts), baseOffset, nextOffset };
 }
 
 interface Part extends Omit<MirrorAppend, 'records'> {
@@ -221,12 +217,14 @@ function* emptyBatches(from: number, to: number): Generator<Part> {
 }
 
 /** Like `Buffer.concat`, but does not copy parts that are already adjacent in memory. */
-function join(parts: readonly Buffer[], bytes: number): Buffer {
+export function joinBuffers(parts: readonly Buffer[]): Buffer {
+  if (parts.length === 0) return Buffer.alloc(0);
+
   const { buffer, byteOffset } = parts[0]!;
   let end = byteOffset;
   for (const part of parts) {
-    if (part.buffer !== buffer || part.byteOffset !== end) return Buffer.concat(parts, bytes);
+    if (part.buffer !== buffer || part.byteOffset !== end) return Buffer.concat(parts);
     end += part.length;
   }
-  return Buffer.from(buffer, byteOffset, bytes);
+  return Buffer.from(buffer, byteOffset, end - byteOffset);
 }

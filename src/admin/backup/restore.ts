@@ -5,6 +5,7 @@
  */
 
 import type { Acl } from '../../../protocol/acls.ts';
+import { joinBuffers } from '../../../protocol/samsa/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { DEFAULT_RETENTION_MS } from '../../client/resources/retention.ts';
@@ -472,7 +473,7 @@ async function copyRecords(
       const writer = await MirrorPartitionWriter.open(cluster, { topic, partition: partition.partition });
       for await (const chunk of readBatches({ ...partition, segments }, writer.endOffset, advance, signal)) {
         const selected = chunk.flatMap((batch) => scan.select(batch) ?? []);
-        await writer.append(Buffer.concat(selected.map((batch) => batch.bytes())));
+        await writer.append(joinBuffers(selected.map((batch) => batch.bytes())));
       }
       await writer.skipTo(endOf(partition));
       if (partition.startOffset > 0) await writer.deleteBefore(partition.startOffset);
