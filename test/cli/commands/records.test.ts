@@ -17,10 +17,10 @@ const RECORDS = [
 ];
 const VISIT = { type: 'record', name: 'Visit', fields: [{ name: 'city', type: 'string' }] };
 
-async function start(options: StartBrokerOptions = {}) {
+async function start(options: StartBrokerOptions = {}, seeded = RECORDS) {
   const broker = await startBroker({ init: { schemas: [{ subject: 'visits-value', schema: VISIT }] }, ...options });
   onTestFinished(() => broker.close());
-  await broker.produce('visits', RECORDS);
+  await broker.produce('visits', seeded);
   const samsa = (line: string, stdin = '') => cli(broker.port, line.split(' '), { stdin });
   const stored = async (topic: string) => {
     assert(broker.client instanceof LocalClient);
@@ -31,7 +31,9 @@ async function start(options: StartBrokerOptions = {}) {
 }
 
 test.each(['text', 'json', 'base64'])('every importer accepts consume --json --values %s', async (values) => {
-  const { stdout } = await (await start()).samsa(`consume visits -e --json --values ${values}`);
+  // A records file refuses a schema ID that the new broker could issue too, so this one is 100,001.
+  const seeded = RECORDS.with(0, { ...RECORDS[0]!, value: Buffer.from('\0\0\x01\x86\xa1\x08Linz', 'latin1') });
+  const { stdout } = await (await start({}, seeded)).samsa(`consume visits -e --json --values ${values}`);
   const records = stdout
     .trim()
     .split('\n')
@@ -47,7 +49,7 @@ test.each(['text', 'json', 'base64'])('every importer accepts consume --json --v
   const { broker, samsa, stored } = await start({ init: { topics } });
   await samsa('produce cli --json', stdout);
   await broker.produce('embedded', records);
-  for (const topic of ['file', 'inline', 'cli', 'embedded']) expect(await stored(topic), topic).toEqual(RECORDS);
+  for (const topic of ['file', 'inline', 'cli', 'embedded']) expect(await stored(topic), topic).toEqual(seeded);
 });
 
 test('broker.produce() takes {json} and {base64}, but no other object', async () => {
