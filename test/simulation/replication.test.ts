@@ -253,7 +253,8 @@ it('DeleteRecords completes when all replicas have advanced their log start offs
   const request = { topics: [{ name: 'orders', partitions }], timeoutMs: 30_000 };
   const { topics } = await world.finish(broker.send(api.deleteRecords, request));
   expect(topics[0]!.partitions[0]).toMatchObject({ errorCode: ErrorCode.NONE, lowWatermark: 2 });
-  expect(world.time.monotonic() - startMs).toBeLessThan(20);
+  // The flushes take 10 to 25 ms, depending on the seed. Waiting for the end of a fetch would take up to 500 ms.
+  expect(world.time.monotonic() - startMs).toBeLessThan(50);
 });
 
 it.each([
