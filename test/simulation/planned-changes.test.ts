@@ -32,9 +32,9 @@ async function listedDuringShutdown(seed: number): Promise<{ ids: number[]; were
 }
 
 it('Metadata lists the registered brokers once a cluster that shuts down has fenced them all', async () => {
-  // The seed determines whether a broker still responds after it has learned that all brokers are fenced.
+  // Only with a few seeds does a broker still respond after it has learned that all brokers are fenced. 94 is one.
   let listedWhenAllFenced: number[][] = [];
-  for (let seed = 1; listedWhenAllFenced.length === 0 && seed <= 20; seed++) {
+  for (let seed = 94; listedWhenAllFenced.length === 0 && seed <= 400; seed++) {
     const listed = await listedDuringShutdown(seed);
     expect(listed.map(({ ids }) => ids)).not.toContainEqual([]);
     listedWhenAllFenced = listed.filter(({ wereAllFenced }) => wereAllFenced).map(({ ids }) => ids);

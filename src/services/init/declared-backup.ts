@@ -99,7 +99,7 @@ export class DeclaredBackup implements InitDeclaration {
   }
 
   /** Fills the `topics`, which must exist, and returns the warnings. */
-  async restore(cluster: Cluster, schemasTopic: string, signal = new AbortController().signal) {
+  async restore(cluster: Cluster, schemasTopic: string, signal: AbortSignal = new AbortController().signal) {
     const options = {
       backupId: this.id,
       schemasTopic,
