@@ -127,7 +127,9 @@ export async function populate(ports: Record<'broker' | 'controller', number>): 
     resourceName: 'a-group',
     configs: [{ name: 'share.isolation.level', value: 'read_committed' }],
   };
-  await done('IncrementalAlterConfigs', 1, { resources: [subscription, group] });
+  // Both brokers already store this value, but Samsa lists it and refuses its removal only once chosen (ADR 0061).
+  const cluster = { resourceType: 4, resourceName: '', configs: [{ name: 'min.insync.replicas', value: '1' }] };
+  await done('IncrementalAlterConfigs', 1, { resources: [subscription, group, cluster] });
 
   await done('CreateAcls', 3, { creations: users.flatMap(aclsOf) });
   await done('CreateAcls', 3, { creations: [publicAcl] });
