@@ -20,7 +20,8 @@ export class ShortWaits {
     const { observed, context } = intercepted;
     // An in-process client can cancel its fetch.
     if (context.clientPort === 0 || isReplication(observed)) return;
-    if (observed.is(FETCH)) this.#shortenFetch(intercepted, observed.request);
+    // Wrapping each fetch with `around` would move its records to the old generation (ADR 0006).
+    if (observed.is(FETCH)) context.session.fetchWaitMs = this.#fetchWaitMs(intercepted, observed.request);
     const isHeartbeat = observed.is(CONSUMER_GROUP_HEARTBEAT) || observed.is(SHARE_GROUP_HEARTBEAT);
     if (isHeartbeat && context.session.softwareName === JAVA_CLIENT) shortenHeartbeatInterval(intercepted);
   }
@@ -29,12 +30,12 @@ export class ShortWaits {
    * A test usually ends just after its last record, and kafkajs disconnects only once its fetch has returned. So a wait
    * that `samsa.fetch.max.wait.ms` caps starts short whenever the consumer has advanced, and doubles up to that cap.
    */
-  #shortenFetch(
-    { observed, context, broker, around }: InterceptedRequest,
+  #fetchWaitMs(
+    { observed, context, broker }: InterceptedRequest,
     request: Parameters<typeof consumerWaitMs>[0],
-  ): void {
+  ): number | undefined {
     const cappedMs = consumerWaitMs(request, broker.config);
-    if (cappedMs === request.maxWaitMs) return;
+    if (cappedMs === request.maxWaitMs) return undefined;
 
     const last = this.#fetches.get(context.session);
     // An incremental fetch lists no partition unless its offset has changed.
@@ -42,7 +43,7 @@ export class ShortWaits {
     const offsets = listed.join() || (last?.offsets ?? '');
     const maxWaitMs = Math.min(cappedMs, last?.offsets === offsets ? last.nextWaitMs : FIRST_WAIT_MS);
     this.#fetches.set(context.session, { offsets, nextWaitMs: 2 * maxWaitMs });
-    around((fetch, handle) => handle({ ...fetch, maxWaitMs }));
+    return maxWaitMs;
   }
 }
 

@@ -108,7 +108,7 @@ function startFetch(
 
   const options = {
     client,
-    maxWaitMs: isFollower ? request.maxWaitMs : consumerWaitMs(request, config),
+    maxWaitMs: isFollower ? request.maxWaitMs : (context.session.fetchWaitMs ?? consumerWaitMs(request, config)),
     minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
     maxBytes,
     isolation: isolationOf(request),

@@ -22,6 +22,8 @@ export interface ClientSession {
   readonly rejectedBatches: RejectedBatches;
   /** The last producer that has passed the `ProducerLimit` on this connection, or −1. */
   admittedProducerId: number;
+  /** If set, a consumer's fetch waits this long instead. A test broker sets it before each fetch. */
+  fetchWaitMs?: number | undefined;
 }
 
 /** The client that sent a request, and the state of its connection. */
