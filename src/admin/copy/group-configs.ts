@@ -13,6 +13,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
 import { resolvedTopicOf } from '../../client/share/dead-letter-log.ts';
+import { defaultDeadLetterTopic } from '../../client/share/failure-defaults.ts';
 import { CONFIG_OF } from '../../client/share/queue-settings.ts';
 import { consumedTopics } from '../../client/share/share-offsets.ts';
 import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
@@ -177,7 +178,9 @@ export function topicsWithJobs(groupConfigs: readonly GroupConfigs[], offsets: r
   const topics = groupConfigs.filter(areOfQueue).flatMap(({ group, configs }) => {
     const consumed = (offsetsOf.get(group) ?? []).map(({ topic }) => topic);
     const readsOthers = consumed.some((topic) => topic !== retryTopicOf(group));
-    return [...(readsOthers ? consumed : [group]), ...topicsOfQueue(group, configs)];
+    // The first worker adopts the default dead-letter topic, which may already exist.
+    const withDefault = { [CONFIG_OF.deadLetterTopic]: defaultDeadLetterTopic(group), ...configs };
+    return [...(readsOthers ? consumed : [group]), ...topicsOfQueue(group, withDefault)];
   });
   return new Set(topics);
 }

@@ -186,7 +186,7 @@ async function ensureDeadLetters(
   }
   if (chosen !== undefined) return isQueue(configs) ? checkChosen(cluster, chosen, sources) : undefined;
 
-  const topic = defaultDeadLetterTopic((await deadLetterPrefix(cluster)) || DEFAULT_PREFIX, groupId);
+  const topic = defaultDeadLetterTopic(groupId, (await deadLetterPrefix(cluster)) || DEFAULT_PREFIX);
   if (sources.includes(topic)) {
     throw new KafkaError('INVALID_CONFIG', `the queue consumes ${topic}, so it needs another deadLetterTopic`);
   }
@@ -208,7 +208,7 @@ async function checkChosen(cluster: Cluster, topic: string, sources: readonly st
   });
 }
 
-function defaultDeadLetterTopic(prefix: string, queue: string): string {
+export function defaultDeadLetterTopic(queue: string, prefix: string = DEFAULT_PREFIX): string {
   const isUsable = /^[\w.-]+$/.test(queue) && (prefix + queue).length <= MAX_DEAD_LETTER_NAME;
   return prefix + (isUsable ? queue : retryTopicOf(queue).slice(RETRY_TOPIC_PREFIX.length));
 }

@@ -52,6 +52,19 @@ it.each([
   await expect(world.restore(fresh, options)).rejects.toThrow('--allow-expired');
 });
 
+it("the dead-letter topic that awaits a queue's first worker stores no inherited retention", async () => {
+  const world = new Sites(1);
+  const old = await world.open(HOUR);
+  const fresh = await world.open({});
+  for (const name of ['jobs', 'dlq.jobs']) await world.finish(ensureTopic(old.cluster, { name, numPartitions: 1 }));
+  await world.finish(prepareQueue(old.cluster, 'jobs', {}, () => {}));
+  await world.backUp(old);
+
+  await world.restore(fresh);
+  const [topic] = await world.finish(readTopics(fresh.cluster, (name) => name === 'dlq.jobs'));
+  expect(topic!.configs).toEqual({});
+});
+
 it("a queue's topic keeps the unlimited retention of its original brokers", async () => {
   const { world, fresh, configsAt } = await backedUp({ source: { 'log.retention.ms': '-1' } });
   await world.restore(fresh);
