@@ -42,14 +42,16 @@ function checkResponse({ partition }: Runner, name: string, endOffset: number, {
 
 function watchShard(shard: Shard<unknown>, progress: Progress): void {
   progress.isShardWatched = true;
-  replace(shard, 'replay', (replay) => (offset, ...rest) => {
+  // Later test files share this process, and may spy on the class of a shard that is already watched.
+  const prototype: Shard<unknown> = Object.getPrototypeOf(shard);
+  shard.replay = (offset, ...rest) => {
     progress.latest.endOffset = offset + 1;
-    replay.call(shard, offset, ...rest);
-  });
-  replace(shard, 'onReverted', (onReverted) => () => {
+    prototype.replay.call(shard, offset, ...rest);
+  };
+  shard.onReverted = () => {
     progress.latest = { endOffset: 0 };
-    onReverted.call(shard);
-  });
+    prototype.onReverted.call(shard);
+  };
 }
 
 replace(
