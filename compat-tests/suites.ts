@@ -147,12 +147,12 @@ const comparison: Suites = {
   },
   tools: {
     does: "Apache Kafka's command line tools; `-- --record` records their output with Apache Kafka",
-    tier: 'gate',
+    tier: 'nightly',
     files: ['comparison/tools/tools.test.ts'],
   },
   'log-dirs': {
     does: 'a replica moves between log directories, on Samsa and on Apache Kafka',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['comparison/log-dirs/log-dirs.test.ts'],
     short: '--short',
   },
@@ -188,7 +188,7 @@ const comparison: Suites = {
   },
   identity: {
     does: 'certificates, stores, SASL names and OAuth subjects give the principals that Apache Kafka gives',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['comparison/identity/identity.test.ts'],
   },
   acls: {
@@ -199,13 +199,13 @@ const comparison: Suites = {
   },
   'dump-log': {
     does: "`samsa dump-log` and Apache Kafka's DumpLogSegments print the same output",
-    tier: 'gate',
+    tier: 'nightly',
     files: ['comparison/dump-log/dump-log.test.ts'],
     short: '--damages 200',
   },
   releases: {
     does: 'the test broker as Kafka 3.6 to 4.4, compared with each release; `-- --release 3.9` selects one',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['comparison/releases/releases.test.ts'],
     short: '--release 3.7',
   },
@@ -408,7 +408,7 @@ const features: Suites = {
   },
   'tiered-handover': {
     does: 'Samsa and Apache Kafka read what the other has moved to remote storage',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['features/tiered-storage/handover.test.ts'],
     short: '--turns samsa,kafka,samsa',
   },
@@ -442,7 +442,7 @@ const features: Suites = {
   },
   'share-clients': {
     does: 'share consumers of Java, librdkafka and franz-go behave the same with Samsa and with Apache Kafka',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['features/share-groups/clients.test.ts'],
     short: '--short',
   },
@@ -470,7 +470,7 @@ const features: Suites = {
   },
   'console-dead-letters': {
     does: "the console shows a Spring dead letter in full, explains a search's results, and follows a search live",
-    tier: 'gate',
+    tier: 'nightly',
     files: ['features/console/dead-letters.test.ts'],
   },
   'console-frameworks': {
@@ -544,7 +544,7 @@ const features: Suites = {
   },
   websockets: {
     does: '1,000 concurrent WebSocket consumers',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['features/http/many.test.ts'],
     short: '--records 36',
   },
@@ -556,7 +556,7 @@ const features: Suites = {
   },
   delayed: {
     does: 'a million delayed messages with killed brokers; `-- --no-kills --messages 30000 --rate 1000` measures lateness when cold',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['features/delayed/delayed.test.ts'],
     short: '--messages 4000 --rate 1000 --slowdown 4',
   },
@@ -627,7 +627,7 @@ const diagnostics: Suites = {
   },
   chaos: {
     does: '`samsa chaos` finds the bugs planted in kafkajs, librdkafka and Java applications and passes their fixes',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['diagnostics/chaos/clients.test.ts'],
     short: '--short --replays 1 --runs 4',
   },
@@ -639,7 +639,7 @@ const diagnostics: Suites = {
   },
   'chaos-incidents': {
     does: '`samsa chaos` finds the bugs behind failed and hanging calls, outages, repeated input, backlogs and rebalances',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['diagnostics/chaos/incidents.test.ts'],
     short: '--short',
   },
@@ -709,7 +709,7 @@ const diagnostics: Suites = {
 const load: Suites = {
   bench: {
     does: 'the benchmarks’ raw load generators; they fail if an acknowledged record is missing',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['load/bench.test.ts'],
     short: '--short',
   },
@@ -812,7 +812,7 @@ const packaging: Suites = {
   },
   runtimes: {
     does: 'the library and the commands on Bun and Deno',
-    tier: 'gate',
+    tier: 'nightly',
     files: ['packaging/runtimes/runtimes.test.ts'],
   },
   'first-steps': {
