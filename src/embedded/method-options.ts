@@ -1,6 +1,7 @@
 /** The options of the embedded API's methods, each with the function that validates it. */
 import type { Start } from '../client/consume/start.ts';
 import { PARTITIONER_NAMES } from '../client/produce/partitioner.ts';
+import { FRAMINGS } from '../services/schema-registry/wire.ts';
 import { amountOf, booleanOf, fieldsOf, integerOf, oneOf, stringOf } from './read-options.ts';
 
 const schemaOf = fieldsOf({
@@ -9,6 +10,7 @@ const schemaOf = fieldsOf({
   version: integerOf,
   message: stringOf,
   plain: booleanOf,
+  framing: oneOf(FRAMINGS),
   schema: (_name, given) => (typeof given === 'string' ? given : JSON.stringify(given)),
   schemaType: oneOf(['AVRO', 'JSON', 'PROTOBUF']),
 });

@@ -5,6 +5,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { plainValue } from '../../common/config/units.ts';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
+import { FRAMINGS } from '../../services/schema-registry/wire.ts';
 import { addChaosCommand } from '../chaos/command.ts';
 import { collect, DATA_DIR, FROM_ENV, PORT } from '../node-options.ts';
 import { exitCodeOf, StopSignals } from '../stop-signals.ts';
@@ -18,7 +19,7 @@ const FORCE = ['--force', 'allow a change that can destroy a system topic, such 
 const SCHEMAS_TOPIC = ['--schemas-topic <name>', 'the schema registry topic (default: _schemas)'] as const;
 const PROTO_PATH = [
   '-I, --proto-path <dir>',
-  "where to look for a .proto file's imports (default: its directory and those above)",
+  'where to look for the .proto or .avsc files that a schema uses',
   collect,
 ] as const;
 
@@ -238,6 +239,7 @@ function addSchemaCommands(program: Command, run: Run): void {
     .argument('<topic>')
     .argument('[schema]', 'a .proto file, a descriptor set, an .avsc file, SUBJECT or SUBJECT@VERSION')
     .option('--proto-message <name>', 'the Protobuf message type; required if the schema has several')
+    .addOption(new Option('--framing <name>', 'what precedes the data; needed to write it').choices(FRAMINGS))
     .option(...PROTO_PATH)
     .option('--key', 'for the keys instead of the values')
     .option('--none', 'remove the saved schema')
@@ -591,6 +593,10 @@ function withPlainSchemaOptions(command: Command): Command {
     .option('--plain-key-schema <schema>', 'the same for keys')
     .option('--proto-message <name>', 'the Protobuf message type of the values, if the schema has several')
     .option('--key-proto-message <name>', 'the same for keys')
+    .addOption(
+      new Option('--framing <name>', 'what precedes the data of a value; needed to write it').choices(FRAMINGS),
+    )
+    .addOption(new Option('--key-framing <name>', 'the same for keys').choices(FRAMINGS))
     .option(...PROTO_PATH)
     .option(...SCHEMAS_TOPIC);
 }

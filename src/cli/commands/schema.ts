@@ -148,7 +148,7 @@ export async function schemaCompatibility(
   }
 }
 
-interface UseFlags extends RegistryFlags, ForceFlag, Pick<PlainSchemaFlags, 'protoMessage' | 'protoPath'> {
+interface UseFlags extends RegistryFlags, ForceFlag, Pick<PlainSchemaFlags, 'protoMessage' | 'framing' | 'protoPath'> {
   readonly key?: boolean;
   readonly none?: boolean;
 }
@@ -156,10 +156,12 @@ interface UseFlags extends RegistryFlags, ForceFlag, Pick<PlainSchemaFlags, 'pro
 /** Shows, saves or removes the schema of a topic's values or keys that have no schema ID. */
 export async function useSchema(session: Session, topic: string, name: string | undefined, flags: UseFlags) {
   const { cluster, output } = session;
-  const { none = false, protoMessage, protoPath } = flags;
+  const { none = false, protoMessage, framing, protoPath } = flags;
   const part = flags.key === true ? 'key' : 'value';
   if (none && name !== undefined) throw new UsageError('--none cannot be used with a schema');
-  if (name === undefined && protoMessage !== undefined) throw new UsageError('--proto-message needs a schema');
+  if (name === undefined && (protoMessage ?? framing) !== undefined) {
+    throw new UsageError(`--${protoMessage === undefined ? 'framing' : 'proto-message'} needs a schema`);
+  }
 
   const { registry, state, saveChoice } = await open(session, flags);
   const save = async (choice: Parameters<typeof saveChoice>[3]) => {
@@ -171,7 +173,7 @@ export async function useSchema(session: Session, topic: string, name: string | 
   if (none && flags.dryRun) return showDryRun(session, saved ? [`Remove the ${part} schema of ${topic}`] : []);
   if (none && saved !== null) saved = await save(null);
   if (name !== undefined) {
-    const choice = await plainChoiceOf(name, protoMessage, protoPath);
+    const choice = await plainChoiceOf(name, { message: protoMessage, framing }, protoPath);
     // Do not save a schema for a misspelled topic.
     await cluster.topic(topic);
     if (flags.dryRun) return showDryRun(session, [`Use ${name} for the ${part}s of ${topic}`]);
@@ -182,9 +184,8 @@ export async function useSchema(session: Session, topic: string, name: string | 
   if (saved === null) return output.line(`the ${part}s of ${topic} have no plain schema`);
   const { subject, version, message } = saved;
   const schema = version === undefined ? `the latest version of ${subject}` : `${subject}@${version}`;
-  output.line(
-    `the ${part}s of ${topic} use ${message === undefined ? '' : `${message} in `}${schema}, without a schema ID`,
-  );
+  const layout = (saved.framing ?? 'none') === 'none' ? 'without a schema ID' : `with the framing ${saved.framing}`;
+  output.line(`the ${part}s of ${topic} use ${message === undefined ? '' : `${message} in `}${schema}, ${layout}`);
 }
 
 interface DeleteFlags extends RegistryFlags, ForceFlag {

@@ -11,7 +11,13 @@ import type { CellOptions } from '../../services/schema-registry/cells.ts';
 import type { SchemaRegistry } from '../../services/schema-registry/registry.ts';
 import { hasSavedChoice } from '../../services/schema-registry/saved-choice.ts';
 import type { Choice, Choices, SchemaValues } from '../../services/schema-registry/values.ts';
-import { type DecodedMessage, mayHaveSchema, type SchemaChoice } from '../../services/schema-registry/wire.ts';
+import {
+  type DecodedMessage,
+  type Framing,
+  mayHaveSchema,
+  type PlainUse,
+  type SchemaChoice,
+} from '../../services/schema-registry/wire.ts';
 import { UsageError } from './arguments.ts';
 
 export interface PlainSchemaFlags {
@@ -20,6 +26,8 @@ export interface PlainSchemaFlags {
   readonly plainKeySchema?: string;
   readonly protoMessage?: string;
   readonly keyProtoMessage?: string;
+  readonly framing?: Framing;
+  readonly keyFraming?: Framing;
   readonly protoPath?: readonly string[];
 }
 
@@ -144,31 +152,34 @@ export function hasSchema(flags: SchemaFlags, part: 'key' | 'value'): boolean {
 }
 
 async function choicesOf(flags: SchemaFlags, isProduce = false): Promise<Choices | undefined> {
-  const choose = async (prefix: string, withId?: string, plain?: string, message?: string) => {
+  const choose = async (prefix: string, use: PlainUse, withId?: string, plain?: string) => {
     if (withId !== undefined && plain !== undefined) {
       throw new UsageError(`--${prefix}schema and --plain-${prefix}schema cannot be used together`);
     }
-    if (plain !== undefined) return plainChoiceOf(plain, message, flags.protoPath);
-    if (withId !== undefined) return { ...choiceOf(withId), message };
-    if (message === undefined) return undefined;
+    if (plain !== undefined) return plainChoiceOf(plain, use, flags.protoPath);
+    if (withId !== undefined) return { ...choiceOf(withId), ...use };
+    if ((use.message ?? use.framing) === undefined) return undefined;
+    const flag = use.message === undefined ? 'framing' : 'proto-message';
     const alternative = isProduce ? `--${prefix}schema or ` : '';
-    throw new UsageError(`--${prefix}proto-message needs ${alternative}--plain-${prefix}schema`);
+    throw new UsageError(`--${prefix}${flag} needs ${alternative}--plain-${prefix}schema`);
   };
 
-  const keySchema = await choose('key-', flags.keySchema, flags.plainKeySchema, flags.keyProtoMessage);
-  const valueSchema = await choose('', flags.schema, flags.plainSchema, flags.protoMessage);
+  const keyUse = { message: flags.keyProtoMessage, framing: flags.keyFraming };
+  const valueUse = { message: flags.protoMessage, framing: flags.framing };
+  const keySchema = await choose('key-', keyUse, flags.keySchema, flags.plainKeySchema);
+  const valueSchema = await choose('', valueUse, flags.schema, flags.plainSchema);
   return (keySchema ?? valueSchema) && { keySchema, valueSchema };
 }
 
-/** A name with the extension of a schema file is a path. `SUBJECT@VERSION` selects a subject with such a name. */
+/** A name like that of a schema file is a path. `SUBJECT@VERSION` selects a subject with such a name. */
 export async function plainChoiceOf(
   name: string,
-  message: string | undefined,
+  use: PlainUse,
   importPaths: readonly string[] | undefined,
 ): Promise<Choice> {
   const { isSchemaFile, readSchemaFiles } = await import('../../services/schema-registry/load.ts');
-  if (!isSchemaFile(name)) return { ...choiceOf(name), message, plain: true };
-  return readSchemaFiles(name, { message, importPaths }).catch((cause: Error) => {
+  if (!(await isSchemaFile(name))) return { ...choiceOf(name), ...use, plain: true };
+  return readSchemaFiles(name, { ...use, importPaths }).catch((cause: Error) => {
     throw new UsageError(cause.message, { cause });
   });
 }

@@ -184,7 +184,8 @@ async function declaredChoice(
   place: () => string,
   { directory }: Source,
 ): Promise<Choice> {
-  const { subject, version, message, plain } = choice;
+  const { subject, version, message, plain, framing } = choice;
+  if (framing !== undefined && plain !== true) throw new InitError(`${place()} has a framing, so it needs plain: true`);
   if ((subject === undefined) === (file === undefined)) throw new InitError(`${place()} needs either subject or file`);
   if (file === undefined) {
     if (importPaths !== undefined) throw new InitError(`${place()} has importPaths, which apply only to a file`);
@@ -198,7 +199,7 @@ async function declaredChoice(
   }
 
   const { readSchemaFiles } = await import('../schema-registry/load.ts');
-  const options = { message, importPaths: importPaths?.map((each) => resolve(directory, each)) };
+  const options = { message, framing, importPaths: importPaths?.map((each) => resolve(directory, each)) };
   return readSchemaFiles(resolve(directory, file), options).catch((cause: Error) => {
     throw new InitError(`${place()}: ${cause.message}`, { cause });
   });

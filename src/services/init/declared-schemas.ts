@@ -94,6 +94,7 @@ export async function saveIfMissing(
 }
 
 function isSame(state: RegistryState, saved: SavedChoice, declared: SavedChoice | SchemaFiles): boolean {
+  if (declared.framing !== saved.framing) return false;
   // The saved name is the full one.
   if (declared.message !== undefined && !`.${saved.message}`.endsWith(`.${declared.message}`)) return false;
   if (!('files' in declared)) return saved.subject === declared.subject && saved.version === declared.version;

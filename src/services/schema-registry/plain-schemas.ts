@@ -16,13 +16,14 @@ import type { MessagePart } from './wire.ts';
 export async function checkedChoice(
   parser: SchemaParser,
   state: RegistryState,
-  { subject, version, message }: SavedChoice,
+  { subject, version, message, framing }: SavedChoice,
 ): Promise<SavedChoice> {
   const schema = versionOf(state, withoutAlias(state, qualified(subject)), version ?? LATEST, false);
   return {
     subject,
     version,
-    message: await parser.run(plainMessageType, { source: sourceOf(state, schema), message }),
+    message: await parser.run(plainMessageType, { source: sourceOf(state, schema), message, framing }),
+    framing,
   };
 }
 
@@ -49,7 +50,7 @@ async function register(
   registry: SchemaRegistry,
   cluster: Cluster,
   scope: string,
-  { files, source, message }: SchemaFiles,
+  { files, source, message, framing }: SchemaFiles,
   { owner }: TaskOptions,
 ): Promise<SavedChoice> {
   const versions = new Map<string, { subject: string; version: number }>();
@@ -60,5 +61,5 @@ async function register(
     const { version } = await registry.register(cluster, { ...content, subject, owner, force: true, normalize: false });
     versions.set(name, { subject, version });
   }
-  return { ...versions.get(files.at(-1)!.name)!, message };
+  return { ...versions.get(files.at(-1)!.name)!, message, framing };
 }

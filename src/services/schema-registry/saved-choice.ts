@@ -10,27 +10,29 @@ import { RegistryError } from './errors.ts';
 import type { RegistryState } from './store/state.ts';
 import type { SchemaStore } from './store/store.ts';
 import { topicIdOf } from './store/topic.ts';
-import { type MessagePart, PARTS } from './wire.ts';
+import { FRAMINGS, type MessagePart, PARTS, type PlainUse } from './wire.ts';
 
 /** How long a read waits for the registry's schemas to load before it returns the messages undecoded. */
 export const DECODE_TIMEOUT_MS = 2000;
 
-export interface SavedChoice {
+export interface SavedChoice extends PlainUse {
   readonly subject: string;
   /** Default: the latest. */
   readonly version?: number | undefined;
-  readonly message?: string | undefined;
 }
 
 export function isSavedChoice(value: unknown): value is SavedChoice {
   if (!isObject(value)) return false;
-  const { subject, version = 1, message = '' } = value;
+  const { subject, version = 1, message = '', framing = 'none' } = value;
+  if (!FRAMINGS.some((each) => each === framing)) return false;
   return typeof subject === 'string' && isInteger(version) && version > 0 && typeof message === 'string';
 }
 
 export function savedChoice(state: RegistryState, topic: string, part: MessagePart): SavedChoice | undefined {
   const saved = state.configs.get(`${topic}-${part}`)?.plainSchema;
-  return isSavedChoice(saved) ? { subject: saved.subject, version: saved.version, message: saved.message } : undefined;
+  if (!isSavedChoice(saved)) return undefined;
+  const { subject, version, message, framing } = saved;
+  return { subject, version, message, framing };
 }
 
 /**

@@ -3,15 +3,18 @@
  * the operator's own, so they are parsed outside the sandbox.
  */
 import { basename, dirname, extname, join, resolve } from 'node:path';
-import { readBinaryFile, readTextFile } from '../../common/platform/files/read-text-file.ts';
+import { isFile, readBinaryFile, readTextFile, readTextFiles } from '../../common/platform/files/read-text-file.ts';
 import { invalidSchema, invalidValue, messageOf } from './errors.ts';
 import { parseAvro } from './formats/avro/avro.ts';
+import { withNeighbours } from './formats/avro/neighbours.ts';
+import { PlainLayout } from './formats/plain.ts';
 import { scopeOf } from './formats/protobuf/descriptor.ts';
 import { parseFile } from './formats/protobuf/parse.ts';
 import { parseProtobuf } from './formats/protobuf/protobuf.ts';
 import { splitDescriptorSet } from './formats/protobuf/serialized.ts';
 import { standardImport } from './formats/protobuf/standard-imports.ts';
 import type { SchemaSource } from './tasks.ts';
+import type { PlainUse } from './wire.ts';
 
 const EXTENSIONS = ['.proto', '.avsc', '.binpb', '.desc', '.dsc', '.pb', '.protoset'];
 
@@ -22,50 +25,62 @@ interface SchemaFile {
   readonly imports: readonly string[];
 }
 
-export interface SchemaFiles {
+export interface SchemaFiles extends PlainUse {
   /** Each file comes after its imports, so the schema's own file is the last. */
   readonly files: readonly SchemaFile[];
   readonly source: SchemaSource;
-  /** Protobuf only: the full name of the message type. */
-  readonly message: string | undefined;
 }
 
-interface FileOptions {
-  readonly message?: string | undefined;
-  /** Where to look for imports. Default: the file's directory, and then each directory above it. */
+interface FileOptions extends PlainUse {
+  /** Where to look for other files. Default: the file's directory, and for Protobuf also each directory above it. */
   readonly importPaths?: readonly string[] | undefined;
 }
 
-export function isSchemaFile(path: string): boolean {
-  return EXTENSIONS.includes(extname(path));
+/** Whether a name on the command line is meant as a file, and not as a subject. */
+export async function isSchemaFile(name: string): Promise<boolean> {
+  return EXTENSIONS.includes(extensionOf(name)) || (extname(name) !== '' && (await isFile(name)));
 }
 
 /** Rejects if a file cannot be read or is invalid, or if the message type is unknown or ambiguous. */
-export async function readSchemaFiles(path: string, { message, importPaths }: FileOptions): Promise<SchemaFiles> {
-  if (!isSchemaFile(path)) throw invalidValue(`${path} must have one of the extensions ${EXTENSIONS.join(', ')}`);
-  if (extname(path) === '.avsc') return avroFile(path, message);
-  if (extname(path) !== '.proto') return descriptorSet(path, message);
+export async function readSchemaFiles(path: string, options: FileOptions): Promise<SchemaFiles> {
+  const extension = extensionOf(path);
+  if (!EXTENSIONS.includes(extension)) {
+    throw invalidValue(`the extension of ${path} must name its format: ${EXTENSIONS.join(', ')}`);
+  }
 
+  const read = extension === '.avsc' ? avroFiles : extension === '.proto' ? protoFiles : descriptorSet;
+  const { files, source, schema } = await read(path, options);
+  return { files, source, message: new PlainLayout(schema, options).message, framing: options.framing };
+}
+
+function extensionOf(path: string): string {
+  return extname(path).toLowerCase();
+}
+
+/** An Avro file does not say where its types come from, so they are searched for, and copied into it. */
+async function avroFiles(path: string, { message, importPaths = [] }: FileOptions) {
+  if (message !== undefined) throw invalidValue(`${path} is an Avro schema, which has no message types`);
+  const given = await readTextFile(path);
+  const searches = importPaths.map((directory) => readTextFiles(directory, '**/*.avsc'));
+  const found = await Promise.all([...searches, readTextFiles(dirname(path), '*.avsc')]);
+  const neighbours = found.map((files) => files.filter((each) => resolve(each.path) !== resolve(path)));
+
+  const text = inFile(path, () => withNeighbours(given, neighbours));
+  const source = { type: 'AVRO', text, references: [] };
+  const files = [{ name: basename(path), text, imports: [] }];
+  return { files, source, schema: parseAvro({ ...source, isNew: false }) };
+}
+
+async function protoFiles(path: string, { importPaths }: FileOptions) {
   const directories = importPaths ?? withParents(dirname(resolve(path)));
   const find = async (name: string): Promise<SchemaFile | undefined> => {
     for (const directory of directories) {
-      const found = await protoFile(join(directory, name), name).catch((failure: NodeJS.ErrnoException) => {
-        if (failure.code !== 'ENOENT' && failure.code !== 'ENOTDIR') throw failure;
-      });
-      if (found !== undefined) return found;
+      if (await isFile(join(directory, name))) return protoFile(join(directory, name), name);
     }
     return undefined;
   };
   const advice = 'name its root directory with --proto-path, or importPaths in an init file';
-  return linked(await protoFile(path, basename(path)), find, message, advice);
-}
-
-async function avroFile(path: string, message: string | undefined): Promise<SchemaFiles> {
-  if (message !== undefined) throw invalidValue(`${path} is an Avro schema, which has no message types`);
-  const given = await readTextFile(path);
-  const { text } = inFile(path, () => parseAvro({ text: given, references: [], isNew: false }));
-  const files = [{ name: basename(path), text, imports: [] }];
-  return { files, source: { type: 'AVRO', text, references: [] }, message };
+  return linked(await protoFile(path, basename(path)), find, advice);
 }
 
 async function protoFile(path: string, name: string): Promise<SchemaFile> {
@@ -73,7 +88,7 @@ async function protoFile(path: string, name: string): Promise<SchemaFile> {
   return { name, text, imports: inFile(path, () => parseFile(text)).descriptor.dependency ?? [] };
 }
 
-async function descriptorSet(path: string, message: string | undefined): Promise<SchemaFiles> {
+async function descriptorSet(path: string, { message }: FileOptions) {
   const bytes = await readBinaryFile(path);
   const files = inFile(path, () => splitDescriptorSet(bytes)).map(({ name, descriptor, base64 }) => {
     const types = (descriptor.messageType ?? []).map((each) => `${scopeOf(descriptor)}.${each.name}`.slice(1));
@@ -89,19 +104,14 @@ async function descriptorSet(path: string, message: string | undefined): Promise
   }
 
   const find = async (name: string) => files.find((each) => each.name === name);
-  return linked(main, find, message, 'write the descriptor set with protoc --include_imports');
+  return linked(main, find, 'write the descriptor set with protoc --include_imports');
 }
 
 /**
  * Collects the files that `main` imports, and converts descriptors to text. A missing import is an error only if a type
  * is missing with it, because many imports declare nothing but options.
  */
-async function linked(
-  main: SchemaFile,
-  find: (name: string) => Promise<SchemaFile | undefined>,
-  given: string | undefined,
-  importAdvice: string,
-): Promise<SchemaFiles> {
+async function linked(main: SchemaFile, find: (name: string) => Promise<SchemaFile | undefined>, importAdvice: string) {
   const files: SchemaFile[] = [];
   const seen = new Set<string>();
   const missing: string[] = [];
@@ -125,7 +135,7 @@ async function linked(
 
   const { schema, references } = await add(main);
   const source = { type: 'PROTOBUF', text: schema.text, references };
-  return { files, source, message: schema.plainMessageType?.(given) };
+  return { files, source, schema };
 }
 
 function withParents(directory: string): string[] {

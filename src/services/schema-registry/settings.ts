@@ -6,13 +6,14 @@
 import type { JsonObject } from '../../common/json/json-objects.ts';
 import { abridged } from '../../common/text/wording.ts';
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
-import { RegistryError, unsupported } from './errors.ts';
+import { invalidValue, RegistryError, unsupported } from './errors.ts';
 import { checkUnreferenced, filtered, permanentDeletion, type Scan, subjectNotFound, tombstones } from './queries.ts';
 import { isSavedChoice } from './saved-choice.ts';
 import { type SchemaVersion, type StoreRecord, subjectKey, subjectRecord } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import type { Decision } from './store/store.ts';
 import { contextOf, DEFAULT_CONTEXT, GLOBAL_CONTEXT, qualified, scopeMatcher } from './subjects.ts';
+import { FRAMINGS } from './wire.ts';
 
 const LEVELS = ['NONE', ...['BACKWARD', 'FORWARD', 'FULL'].flatMap((level) => [level, `${level}_TRANSITIVE`])];
 const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'];
@@ -46,7 +47,9 @@ function checkedLevel(value: unknown): string {
 
 function checkedPlainSchema(value: unknown): unknown {
   if (isSavedChoice(value)) return value;
-  throw new RegistryError('INVALID_REQUEST', 'plainSchema must have a subject, and may have a version and a message');
+  throw invalidValue(
+    `plainSchema must have a subject, and may have a version, a message and a framing (${FRAMINGS.join(', ')})`,
+  );
 }
 
 const SETTINGS: ReadonlyMap<string, Check> = new Map(

@@ -13,8 +13,10 @@ import { parseAvro } from './formats/avro/avro.ts';
 import { Output, ValueTooLargeError } from './formats/bytes/output.ts';
 import type { Incompatibility, ParsedSchema, Source } from './formats/format.ts';
 import { parseJsonSchema } from './formats/json/json.ts';
+import { PlainLayout } from './formats/plain.ts';
 import { parseProtobuf } from './formats/protobuf/protobuf.ts';
 import { countOf, type Packed } from './packed.ts';
+import type { Framing, PlainUse, UsedSchema } from './wire.ts';
 
 const FORMATS = new Map([
   ['JSON', parseJsonSchema],
@@ -145,17 +147,16 @@ export const describeRow = task('row', (input: { source: SchemaSource; message: 
   parsed(input.source, cache).rowType(input.message),
 );
 
-/** See `ParsedSchema.plainMessageType`. Returns undefined for the other formats. */
+/** Checks how a plain schema is used. For Protobuf, returns the full name of the message type. */
 export const plainMessageType = task(
   'plain-message-type',
-  ({ source, message }: { source: SchemaSource; message: string | undefined }, cache) =>
-    parsed(source, cache).plainMessageType?.(message),
+  (input: PlainUse & { source: SchemaSource }, cache) => new PlainLayout(parsed(input.source, cache), input).message,
 );
 
 interface DecodeInput {
   readonly source: SchemaSource;
   /** Set if the values have no schema ID. */
-  readonly plain?: { readonly message: string | undefined } | undefined;
+  readonly plain?: PlainUse | undefined;
   readonly values: Packed;
   /** The size of the schema ID at the start of each value. */
   readonly prefixBytes: Uint8Array;
@@ -171,8 +172,8 @@ export interface DecodedValues {
   readonly texts: Packed;
   /** Protobuf only, and only for a search: the JSON texts with the fields' declared names. */
   readonly declared: Packed | undefined;
-  /** Protobuf only: the name of the message type, by the index of the first value in each run of values of that type. */
-  readonly messages: ReadonlyMap<number, string | undefined>;
+  /** The Protobuf message type and the framing, by the index of each value that differs in them from the one before. */
+  readonly uses: ReadonlyMap<number, Pick<UsedSchema, 'message' | 'framing'>>;
 }
 
 /** Decodes values to JSON text: at least one, and then as many as fit the budget. */
@@ -185,12 +186,12 @@ function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
   const bytes = bufferOf(values.bytes);
   const texts = new Results(Math.min(3 * bytes.length, input.budgetBytes));
   const declared = new Results(0);
-  const plainType = input.plain && schema.plainMessageType?.(input.plain.message);
-  const decode = schema.decoder(texts.output, plainType);
-  const decodeDeclared = input.isSearch ? schema.declaredNamesDecoder?.(declared.output, plainType) : undefined;
-  const messages = new Map<number, string | undefined>();
+  const plain = input.plain && new PlainLayout(schema, input.plain);
+  const decode = schema.decoder(texts.output, plain);
+  const decodeDeclared = input.isSearch ? schema.declaredNamesDecoder?.(declared.output, plain) : undefined;
+  const uses = new Map<number, Pick<UsedSchema, 'message' | 'framing'>>();
 
-  let lastMessage: string | undefined;
+  let last: PlainUse = {};
   for (let index = 0, spentBytes = 0; index < countOf(values) && spentBytes < input.budgetBytes; index++) {
     const start = values.bounds[index]! + prefixBytes[index]!;
     const end = values.bounds[index + 1]!;
@@ -200,11 +201,16 @@ function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
 
     let isDecoded = true;
     try {
-      const message = decode(bytes, start, end);
+      const dataStart = plain?.dataStart(bytes, start, end) ?? start;
+      const message = decode(bytes, dataStart, end);
       texts.output.checkLimit();
-      decodeDeclared?.(bytes, start, end);
-      if (message !== lastMessage) messages.set(index, message);
-      lastMessage = message;
+      decodeDeclared?.(bytes, dataStart, end);
+
+      const framing = dataStart > start ? plain?.frame?.name : undefined;
+      if (message !== last.message || framing !== last.framing) {
+        uses.set(index, { message, framing });
+        last = { message, framing };
+      }
     } catch {
       isDecoded = false;
     }
@@ -213,12 +219,13 @@ function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
     texts.endValue(isDecoded);
     declared.endValue(isDecoded);
   }
-  return { texts: texts.packed(), declared: decodeDeclared && declared.packed(), messages };
+  return { texts: texts.packed(), declared: decodeDeclared && declared.packed(), uses };
 }
 
 interface EncodeInput {
   readonly source: SchemaSource;
   readonly message: string | undefined;
+  readonly framing?: Framing | undefined;
   /** The values as JSON text. */
   readonly values: Packed;
   /** The schema ID to put before each value, which is empty for a plain schema. It does not count towards `maxBytes`. */
@@ -242,20 +249,21 @@ export const encodeValues = task('encode', encodeBatch, ({ values }) => [values.
 function encodeBatch(input: EncodeInput, cache: TaskCache): EncodedValues {
   const { values } = input;
   const schema = parsed(input.source, cache);
-  const isPlain = input.prefix.length === 0;
-  const message = isPlain ? schema.plainMessageType?.(input.message) : input.message;
+  const plain = input.prefix.length === 0 ? new PlainLayout(schema, input) : undefined;
   const json = bufferOf(values.bytes);
   const prefix = Buffer.from(input.prefix);
   const results = new Results(json.length + countOf(values) * prefix.length);
   const { output } = results;
-  const encode = schema.encoder(output, message, isPlain);
+  const encode = schema.encoder(output, input.message, plain !== undefined);
 
   const failures = new Map<number, EncodeFailure>();
   for (let index = 0, bytesLeft = input.maxBytes; index < countOf(values); index++) {
     try {
       output.limitTo(prefix.length + bytesLeft);
       output.copy(prefix);
+      const start = output.length;
       encode(json, values.bounds[index]!, values.bounds[index + 1]!);
+      plain?.addHeader(output, start);
       output.checkLimit();
       bytesLeft = output.bytesLeft;
       results.endValue(true);

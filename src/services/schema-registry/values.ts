@@ -10,7 +10,7 @@ import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { CellConverter, type CellOptions } from './cells.ts';
-import { RegistryError } from './errors.ts';
+import { invalidValue, RegistryError } from './errors.ts';
 import { countOf, pack, unpack } from './packed.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
 import { LATEST, versionOf, versionsWithId } from './queries.ts';
@@ -36,6 +36,7 @@ import {
   idHeaderOf,
   type MessagePart,
   PARTS,
+  type PlainUse,
   SCHEMA_ID_HEADERS,
   type SchemaChoice,
   type SchemaChoices,
@@ -76,8 +77,7 @@ interface DecodeOptions {
 }
 
 /** A schema with the way in which it is used. The ID and version of a file are -1. */
-interface Chosen extends Pick<SchemaVersion, 'id' | 'schemaType' | 'subject' | 'version'> {
-  readonly message: string | undefined;
+interface Chosen extends Pick<SchemaVersion, 'id' | 'schemaType' | 'subject' | 'version'>, PlainUse {
   readonly isPlain: boolean;
   /** Throws INVALID_SCHEMA if a reference cannot be resolved. */
   readonly source: () => SchemaSource;
@@ -238,8 +238,8 @@ export class SchemaValues {
     for (const part of PARTS) {
       const choice = choices[`${part}Schema`];
       if (choice === undefined) continue;
-      const { source, message } = this.#choose(choice, topic, part);
-      await this.#parser.run(plainMessageType, { source: source(), message });
+      const { source, message, framing } = this.#choose(choice, topic, part);
+      await this.#parser.run(plainMessageType, { source: source(), message, framing });
     }
   }
 
@@ -251,7 +251,7 @@ export class SchemaValues {
     const marks = group.marks.slice(0, count);
     const decoded = await this.#parser.run(decodeValues, {
       source: group.schema.source(),
-      plain: group.schema.isPlain ? { message: group.schema.message } : undefined,
+      plain: group.schema.isPlain ? { message: group.schema.message, framing: group.schema.framing } : undefined,
       values: pack(marks.map(({ bytes }) => bytes)),
       prefixBytes: new Uint8Array(marks.map(({ prefixBytes }) => prefixBytes)),
       maxTextBytes: MAX_GROWTH * this.#maxValueBytes,
@@ -287,8 +287,8 @@ export class SchemaValues {
     const [keySchema, valueSchema] = PARTS.map((part) => {
       const choice = choices[`${part}Schema`];
       if (choice === undefined) return undefined;
-      const { id, message, isPlain } = this.#choose(choice, topic, part);
-      return { ...choice, id, message, plain: isPlain };
+      const { id, message, framing, isPlain } = this.#choose(choice, topic, part);
+      return { ...choice, id, message, framing, plain: isPlain };
     });
     return { keySchema, valueSchema };
   }
@@ -350,6 +350,7 @@ export class SchemaValues {
       const { values, failures } = await this.#parser.run(encodeValues, {
         source,
         message: schema.message,
+        framing: schema.framing,
         values: pack(texts),
         prefix: [...prefix],
         maxBytes: maxBytes - usedBytes,
@@ -376,21 +377,23 @@ export class SchemaValues {
    */
   #choose(given: Choice, topic: string, part: MessagePart): Chosen {
     if ('files' in given) {
-      const { files, source, message } = given;
+      const { files, source, message, framing } = given;
       const file = { id: -1, schemaType: source.type, subject: files.at(-1)!.name, version: -1 };
-      return { ...file, message, isPlain: true, source: () => source };
+      return { ...file, message, framing, isPlain: true, source: () => source };
     }
 
+    if (given.plain === false && given.framing !== undefined) throw invalidValue('a framing needs a plain schema');
     const saved = given.plain === false ? undefined : savedChoice(this.#state, topic, part);
     const isOwn = given.subject === `${topic}-${part}` && (given.id ?? given.version) === undefined;
     const schema = this.#version(isOwn ? (saved ?? given) : given);
     const savedMessage = isOwn || schema.subject === saved?.subject ? saved?.message : undefined;
-    return this.#chosen(schema, given.plain ?? saved !== undefined, given.message || savedMessage);
+    const use = { message: given.message || savedMessage, framing: given.framing ?? saved?.framing };
+    return this.#chosen(schema, given.plain ?? (saved ?? use.framing) !== undefined, use);
   }
 
-  #chosen(schema: SchemaVersion, isPlain: boolean, message?: string): Chosen {
+  #chosen(schema: SchemaVersion, isPlain: boolean, use?: PlainUse): Chosen {
     const { id, schemaType, subject, version } = schema;
-    return { id, schemaType, subject, version, message, isPlain, source: () => sourceOf(this.#state, schema) };
+    return { id, schemaType, subject, version, ...use, isPlain, source: () => sourceOf(this.#state, schema) };
   }
 
   #version({ id, subject = '', version = LATEST }: SchemaChoice): SchemaVersion {
@@ -450,7 +453,7 @@ function replaceDecoded(messages: DecodedMessage[], { schema, part, positions }:
   const declared = decoded.declared && unpack(decoded.declared);
   let used: UsedSchema = { id, type, subject, version, message: undefined, ...(schema.isPlain && { plain: true }) };
   unpack(decoded.texts).forEach((text, index) => {
-    if (decoded.messages.has(index)) used = { ...used, message: decoded.messages.get(index) };
+    if (decoded.uses.has(index)) used = { ...used, ...decoded.uses.get(index) };
     if (text.length === 0) return;
 
     const at = positions[index]!;

@@ -7,6 +7,18 @@ import type { ConsumedMessage } from '../../client/messages.ts';
 export type MessagePart = 'key' | 'value';
 export const PARTS = ['key', 'value'] as const;
 
+/** What precedes data that has no schema ID: Avro's marker and fingerprint, or a Protobuf message's length. */
+export const FRAMINGS = ['single-object', 'length-prefix', 'none'] as const;
+export type Framing = (typeof FRAMINGS)[number];
+
+/** How a schema applies to data that has no schema ID. */
+export interface PlainUse {
+  /** The name of a Protobuf message type. */
+  readonly message?: string | undefined;
+  /** Default: a reader recognizes the framing of each value, and a writer adds none. */
+  readonly framing?: Framing | undefined;
+}
+
 /** The schema with which a key or value was decoded. */
 export interface UsedSchema {
   readonly id: number;
@@ -17,6 +29,8 @@ export interface UsedSchema {
   readonly message: string | undefined;
   /** Set if the data has no schema ID. */
   readonly plain?: true;
+  /** Set if such data has a framing. */
+  readonly framing?: Framing | undefined;
 }
 
 /**
@@ -95,6 +109,8 @@ export interface SchemaChoice {
   readonly message?: string | undefined;
   /** Whether to write no schema ID. Default: true if the topic has a plain schema. */
   readonly plain?: boolean | undefined;
+  /** What to write before the data instead of a schema ID. Default: the framing of the topic's plain schema, or none. */
+  readonly framing?: Framing | undefined;
 }
 
 export interface SchemaChoices {

@@ -404,7 +404,6 @@ describe('Protobuf', () => {
   test.each([
     ['string a = 1;', '0a01ff'],
     ['string a = 1;', '0801'],
-    ['@Value a = 1;', '0a00'],
     ['@Value a = 1;', '0a0911000000000000f87f'],
     ['@Int32Value a = 1;', '0a021001'],
     ['@Timestamp a = 1;', '0a06108094ebdc03'],
@@ -423,8 +422,38 @@ describe('Protobuf', () => {
     const json = '{"a":0,"g":{"b":1},"r":[1,2],"[M.x]":true}';
     expect([shown(schema, hex), encoded(schema, json)]).toEqual([json, hex]);
     expect(() => encode(schema, '{}')).toThrow('a is missing');
-    expect(() => encode(schema, '{"a":1,"e":7}')).toThrow('e must be one of A, B');
-    expect(() => shown(schema, '0008001007')).toThrow('E has no value 7');
+    expect(() => encode(schema, '{"a":1,"e":"C"}')).toThrow('e must be one of A, B');
+    const newer = '{"a":0,"e":7,"r":[]}';
+    expect([shown(schema, '0008001007'), encoded(schema, newer)]).toEqual([newer, '0008001007']);
+  });
+
+  test('supports extensions at the top level of a file, and in its imports', () => {
+    const order = 'syntax = "proto2"; package shop; message Order { optional int32 id = 1; extensions 100 to 199; }';
+    const text = `syntax = "proto2"; package app; import "order.proto"; import "google/protobuf/descriptor.proto";
+      message M { optional shop.Order order = 1; }
+      extend google.protobuf.FieldOptions { optional bool secret = 5000; }
+      extend shop.Order { optional M origin = 101; repeated int32 codes = 102 [packed = true]; }`;
+    const references = [{ name: 'order.proto', text: `${order} extend Order { optional string note = 100; }` }];
+    const schema = parseProtobuf({ text, references, isNew: true });
+
+    const hex = '000a0f0807a206026869aa0600b206020102';
+    const json = '{"order":{"id":7,"[shop.note]":"hi","[app.origin]":{},"[app.codes]":[1,2]}}';
+    expect([shown(schema, hex), encoded(schema, json)]).toEqual([json, hex]);
+  });
+
+  test('a Value of no kind is shown as null', () => {
+    expect(shown(proto('@Value a = 1;'), '000a00')).toBe('{"a":null}');
+    expect(shown(proto('@Struct a = 1;'), '000a050a030a016b')).toBe('{"a":{"k":null}}');
+  });
+
+  test('the standard google.type messages have their oneofs', () => {
+    const schema = parsed(
+      parseProtobuf,
+      `syntax = "proto3"; import "google/type/phone_number.proto"; import "google/type/datetime.proto";
+      message M { google.type.PhoneNumber a = 1; google.type.DateTime b = 2; }`,
+    );
+    expect(shown(schema, '000a051203120131')).toBe('{"a":{"shortCode":{"regionCode":"","number":"1"},"extension":""}}');
+    expect(() => encode(schema, '{"b":{"utcOffset":"0s","timeZone":{}}}')).toThrow('cannot be set together');
   });
 
   test('decoding and re-encoding yields the same bytes', async () => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type InitState, silentLogger, startBroker } from '../../../src/index.ts';
+import type { DecodedMessage } from '../../../src/services/schema-registry/wire.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { avro, optional, proto, sharedRegistry } from './support.ts';
 
@@ -96,6 +97,147 @@ describe('for one command', () => {
     );
     await samsa(['produce', 't', '--plain-schema', path, '-I', join(directory, 'root')], '{"sum":{"cents":1}}');
     expect(await stored('t')).toEqual([Buffer.from('0a020801', 'hex')]);
+  });
+});
+
+describe('Avro types in several files', () => {
+  const record = (name: string, fields: Record<string, unknown>) => ({
+    type: 'record',
+    name,
+    namespace: 'shop',
+    fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
+  });
+  const avsc = (name: string, schema: unknown): string => file(name, JSON.stringify(schema));
+  const ADDRESS = record('Address', { city: 'string' });
+  const CUSTOMER = record('Customer', { id: 'long', address: 'Address' });
+  const JSON_VALUE = '{"id":7,"address":{"city":"Graz"}}';
+  const VALUE = Buffer.from('\x0e\x08Graz');
+
+  test('are found beside the file, whatever their files are called, and are saved with it', async () => {
+    avsc('beside/common.avsc', ADDRESS);
+    file('beside/broken.avsc', '{');
+    const path = avsc('beside/Customer.avsc', CUSTOMER);
+
+    await samsa(['produce', 't', '--plain-schema', path], JSON_VALUE);
+    expect(await stored('t')).toEqual([VALUE]);
+    await samsa(['schema', 'use', 't', path]);
+    expect(await samsa(['consume', 't', '-e'])).toBe(`${JSON_VALUE}\n`);
+  });
+
+  test('are found below -I, and may use each other', async () => {
+    avsc('types/shop/Team.avsc', record('Team', { lead: ['null', 'shop.Person'] }));
+    const path = avsc('person/Person.avsc', record('Person', { team: 'Team' }));
+
+    expect(await failure('produce', 't', '--plain-schema', path)).toMatch(/Team is not defined.*-I/);
+    await samsa(['produce', 't', '--plain-schema', path, '-I', join(directory, 'types')], '{"team":{"lead":null}}');
+    expect(await stored('t')).toEqual([Buffer.from([0])]);
+  });
+
+  test('two definitions of a type are refused', async () => {
+    avsc('twice/old.avsc', ADDRESS);
+    avsc('twice/new.avsc', record('Address', { zip: 'int' }));
+    const path = avsc('twice/Customer.avsc', CUSTOMER);
+    expect(await failure('produce', 't', '--plain-schema', path)).toContain('define shop.Address differently');
+  });
+
+  test('a list of types that use each other is not taken for a union, and the advice works', async () => {
+    const list = avsc('list/all.avsc', [ADDRESS, CUSTOMER]);
+    expect(await failure('produce', 't', '--plain-schema', list)).toContain('write "shop.Customer" in it');
+
+    const union = avsc('list/union.avsc', ['shop.Address', 'shop.Customer']);
+    const events = avsc('events/events.avsc', [ADDRESS, record('Ping', { next: ['null', 'Ping'] })]);
+    await samsa(['produce', 't', '--plain-schema', avsc('list/one.avsc', 'shop.Customer')], JSON_VALUE);
+    await samsa(['produce', 't', '--plain-schema', union], JSON_VALUE);
+    await samsa(['produce', 't', '--plain-schema', events], '{"next":null}');
+    expect(await stored('t')).toEqual([VALUE, Buffer.from([2, ...VALUE]), Buffer.from([2, 0])]);
+  });
+});
+
+test('the extension of a file names its format, in any case', async () => {
+  await samsa(['produce', 't', '--plain-schema', protoFile('ID.PROTO', 'message Id { int32 id = 1; }')], '{"id":7}');
+  expect(await stored('t')).toEqual([Buffer.from('0807', 'hex')]);
+  expect(await failure('produce', 't', '--plain-schema', file('id.json', '"long"'))).toMatch(/extension.*\.avsc/);
+});
+
+test('plain Avro bytes have their length, unlike those with a schema ID', async () => {
+  const path = file('blob/bytes.avsc', '"bytes"');
+  await samsa(['produce', 't', '--plain-schema', path], '"YWJj"');
+  expect(await stored('t')).toEqual([Buffer.from('\x06abc')]);
+  expect(await samsa(['consume', 't', '-e', '--plain-schema', path])).toBe('"YWJj"\n');
+});
+
+describe('framings', () => {
+  // The fingerprint of "int" is in the test data of the Avro specification: 8247732601305521295.
+  const INT = file('int/int.avsc', '{"type":"int","doc":"is not part of the fingerprint"}');
+  const SINGLE_OBJECT = Buffer.from('c3018f5c393f1ad575720e', 'hex');
+
+  describe.each([
+    { framing: 'single-object', schema: [INT], json: '7', framed: SINGLE_OBJECT, bare: Buffer.from([0x0e]) },
+    { framing: 'length-prefix', schema: AS_ORDER, json: ORDER_JSON, framed: Buffer.from([11, ...ORDER]), bare: ORDER },
+  ] as const)('$framing', ({ framing, schema, json, framed, bare }) => {
+    test('is recognized in each value, and written if it is named', async () => {
+      await samsa(['produce', 't', '--framing', framing, '--plain-schema', ...schema], json);
+      await samsa(['produce', 't', '--plain-schema', ...schema], json);
+      expect(await stored('t')).toEqual([framed, bare]);
+
+      await samsa(['schema', 'use', 't', ...schema]);
+      expect(await samsa(['consume', 't', '-e'])).toBe(`${json}\n${json}\n`);
+      const { messages } = (await ask('GET /consume?topic=t&decode=true')).body;
+      expect(messages.map((each: DecodedMessage) => each.valueSchema?.framing)).toEqual([framing, undefined]);
+    });
+
+    test('once it is saved, every interface writes it and expects it', async () => {
+      await broker.produce('t', { value: bare });
+      expect(await samsa(['schema', 'use', 't', ...schema, '--framing', framing])).toContain(framing);
+
+      await samsa(['produce', 't', '--schema', 't-value'], json);
+      await ask('POST /produce', { topic: 't', value: json, valueSchema: { subject: 't-value' } });
+      await broker.produce('t', { value: JSON.parse(json) }, { valueSchema: {} });
+      await broker.produce('t', { value: JSON.parse(json) }, { valueSchema: { framing: 'none' } });
+      expect(await stored('t')).toEqual([bare, framed, framed, framed, bare]);
+
+      const records = await broker.records('t', { decode: true });
+      expect(records.map((each) => each.valueSchema?.framing)).toEqual([
+        undefined,
+        framing,
+        framing,
+        framing,
+        undefined,
+      ]);
+      expect(records[0]!.value).toEqual(bare);
+    });
+  });
+
+  test('an init file saves one', async () => {
+    const valueSchema = { plain: true, file: INT, framing: 'single-object' } as const;
+    const init: InitState = { topics: [{ name: 't', valueSchema, records: [{ value: '7' }] }] };
+    await using own = await startBroker({ init, logger: silentLogger });
+    await own.produce('t', { value: 7 }, { valueSchema: {} });
+    expect((await own.records('t')).map(({ value }) => value)).toEqual([SINGLE_OBJECT, SINGLE_OBJECT]);
+  });
+
+  test('that of another format is refused', async () => {
+    expect(await failure('produce', 't', '--plain-schema', INT, '--framing', 'length-prefix')).toContain('Protobuf');
+    await ask('POST /subjects/one/versions', proto('message A {}'));
+    for (const framing of ['single-object', 'grpc']) {
+      expect((await ask('PUT /config/t-value', { plainSchema: { subject: 'one', framing } })).status).toBe(422);
+    }
+  });
+
+  test.each([
+    ['a message whose first tag is the length of the rest', '\x0a\x09ord_12345', '{"orderId":"ord_12345"}'],
+    ['such a message with a newer field', '\x0a\x07ord_123\x18\x01', '{"orderId":"ord_123","@unknown":"GAE="}'],
+    ['a length that is also a tag', '\x0a\x0a\x08ord_1234', '{"orderId":"ord_1234"}'],
+    ['the length of an empty message', '\x00', '{"orderId":""}'],
+  ])('%s is read as it was meant', async (_, value, json) => {
+    await broker.produce('t', { value });
+    expect(await samsa(['consume', 't', '-e', '--plain-schema', ...AS_ORDER])).toBe(`${json}\n`);
+  });
+
+  test('Avro that starts like a single object is read as it was meant', async () => {
+    const path = file('longs/longs.avsc', '{"type":"fixed","name":"Id","size":11}');
+    await broker.produce('t', { value: SINGLE_OBJECT });
+    expect(await samsa(['consume', 't', '-e', '--plain-schema', path])).toBe(`"${SINGLE_OBJECT.toString('base64')}"\n`);
   });
 });
 

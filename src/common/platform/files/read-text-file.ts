@@ -1,11 +1,28 @@
 /** Reads a user's files from the real disk, even if the broker uses an in-memory file system. */
 import { createReadStream } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { glob, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { decodeText, utf8Chunks } from '../decode-text.ts';
 
 /** Rejects with `EncodingError` if the file is not valid text. */
 export async function readTextFile(path: string): Promise<string> {
   return decodeText(await readFile(path), path);
+}
+
+/** Reads the files in a directory that match a glob pattern. A file that cannot be read as text is left out. */
+export async function readTextFiles(directory: string, pattern: string): Promise<{ path: string; text: string }[]> {
+  const files = [];
+  for await (const name of glob(pattern, { cwd: directory })) {
+    const path = join(directory, name);
+    const text = await readTextFile(path).catch(() => undefined);
+    if (text !== undefined) files.push({ path, text });
+  }
+  return files;
+}
+
+export async function isFile(path: string): Promise<boolean> {
+  const stats = await stat(path).catch(() => undefined);
+  return stats?.isFile() === true;
 }
 
 export function readBinaryFile(path: string): Promise<Buffer> {

@@ -105,6 +105,11 @@ export const schemaChoice = {
       type: 'boolean',
       description: 'Whether the data has no schema ID. Default: true if a plain schema is saved for the topic',
     },
+    framing: {
+      type: 'string',
+      enum: ['single-object', 'length-prefix', 'none'],
+      description: "What precedes data without a schema ID. Default: the framing of the topic's plain schema, or none",
+    },
   },
   minProperties: 1,
   additionalProperties: false,

@@ -3,6 +3,7 @@
  * limits their running time and heap size (ADR 0076).
  */
 import { invalidSchema, type RegistryError } from '../errors.ts';
+import type { Framing, PlainUse } from '../wire.ts';
 import type { Output } from './bytes/output.ts';
 
 /** Describes one reason why data written with one schema cannot be read with another. */
@@ -29,6 +30,19 @@ export type Decode = (bytes: Buffer, start: number, end: number) => string | und
  * `SyntaxError` if the text is not JSON.
  */
 export type Encode = (json: Buffer, start: number, end: number) => void;
+
+/** A header that a format may put before the data of a value that has no schema ID. */
+export interface Frame {
+  readonly name: Framing;
+  header(dataBytes: number): Uint8Array;
+  /**
+   * Returns where the data starts, which is `start` if the value has no header.
+   * @param isExpected whether bytes that can be a header are one
+   */
+  dataStart(bytes: Buffer, start: number, end: number, isExpected: boolean): number;
+  /** Explains why a value cannot be decoded, if it has a header for another schema. */
+  whyForeign?(bytes: Buffer, start: number, end: number): string | undefined;
+}
 
 /** A type that counts days, or fractions of a second. */
 export interface TimeType {
@@ -77,19 +91,21 @@ export interface ParsedSchema {
    * is no such type, or if none is given and the file has several.
    */
   plainMessageType?(given: string | undefined): string;
+  /** @param message the Protobuf message type */
+  frame?(message: string | undefined): Frame;
   /**
    * Returns a function that appends to `output`. It keeps state, so each task needs its own, as with the two below.
-   * @param plainType the Protobuf message type, if the values do not start with its indexes
+   * @param plain set if the values have no schema ID, so that they do not name their message type
    */
-  decoder(output: Output, plainType?: string): Decode;
+  decoder(output: Output, plain?: PlainUse): Decode;
   /**
    * Protobuf only: like `decoder`, but with the fields' declared names, such as `customer_id`, instead of their JSON
    * names. Returns undefined if these are the same throughout the schema.
    */
-  declaredNamesDecoder?(output: Output, plainType?: string): Decode | undefined;
+  declaredNamesDecoder?(output: Output, plain?: PlainUse): Decode | undefined;
   /**
    * @param message the Protobuf message type; default: the first in the schema
-   * @param isPlain whether to leave out the indexes of that type
+   * @param isPlain whether to write the format's own encoding, without the changes that Confluent's serializers make
    */
   encoder(output: Output, message?: string, isPlain?: boolean): Encode;
   /**

@@ -1,13 +1,15 @@
 import { javaDouble } from '../../../../common/config/value.ts';
 import { invalidSchema } from '../../errors.ts';
+import type { PlainUse } from '../../wire.ts';
 import type { Output } from '../bytes/output.ts';
-import type { CellType, Decode, Encode, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
+import type { CellType, Decode, Encode, Frame, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { avroProblems } from './compatibility.ts';
 import { avroDecoder } from './decode.ts';
 import { avroEncoder } from './encode.ts';
 import { isUuid, timeTypeOf } from './logical.ts';
 import { type Plan, planOf } from './plan.ts';
+import { singleObjectFrame } from './single-object.ts';
 import { type AvroType, type Field, type NamedType, TypeReader } from './types.ts';
 
 export function parseAvro({ text, references, isNew, tolerated }: Source): ParsedSchema {
@@ -30,7 +32,7 @@ export function parseAvro({ text, references, isNew, tolerated }: Source): Parse
   return schema;
 }
 
-function canonical(type: AvroType, referenced: readonly NamedType[], isNormalized: boolean): string {
+export function canonical(type: AvroType, referenced: readonly NamedType[], isNormalized: boolean): string {
   return printJson(new CanonicalWriter(referenced, isNormalized).write(type));
 }
 
@@ -45,6 +47,7 @@ class AvroSchema implements ParsedSchema {
   /** The named types defined in this schema rather than in its references. */
   readonly #own: readonly NamedType[];
   #plan: Plan | undefined;
+  #frame: Frame | undefined;
 
   constructor(type: AvroType, own: readonly NamedType[], { text, identity, verbatim }: Texts) {
     this.text = text;
@@ -83,14 +86,19 @@ class AvroSchema implements ParsedSchema {
     return avroProblems(this.#type, writer.#type);
   }
 
-  decoder(output: Output): Decode {
-    this.#plan ??= planOf(this.#type);
-    return avroDecoder(this.#plan, output);
+  frame(): Frame {
+    this.#frame ??= singleObjectFrame(this.#type);
+    return this.#frame;
   }
 
-  encoder(output: Output): Encode {
+  decoder(output: Output, plain?: PlainUse): Decode {
     this.#plan ??= planOf(this.#type);
-    return avroEncoder(this.#plan, output);
+    return avroDecoder(this.#plan, output, plain !== undefined);
+  }
+
+  encoder(output: Output, _message?: string, isPlain = false): Encode {
+    this.#plan ??= planOf(this.#type);
+    return avroEncoder(this.#plan, output, isPlain);
   }
 }
 

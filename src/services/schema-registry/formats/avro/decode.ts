@@ -12,10 +12,10 @@ import { Encoder } from './encode.ts';
 import { decimalText, writeDay, writeTimestamp } from './logical.ts';
 import type { Plan } from './plan.ts';
 
-export function avroDecoder(plan: Plan, output: Output): Decode {
+export function avroDecoder(plan: Plan, output: Output, isPlain: boolean): Decode {
   const decoder = new Decoder(output);
   return (bytes, start, end) => {
-    decoder.decode(plan, bytes, start, end);
+    decoder.decode(plan, bytes, start, end, isPlain);
     return undefined;
   };
 }
@@ -34,12 +34,12 @@ class Decoder {
     this.#output = output;
   }
 
-  decode(plan: Plan, bytes: Buffer, start: number, end: number): void {
+  decode(plan: Plan, bytes: Buffer, start: number, end: number, isPlain: boolean): void {
     this.#bytes = bytes;
     this.#at = start;
     this.#end = end;
     // For a top-level `bytes` schema, Confluent's serializers omit the length prefix.
-    if (plan.kind === 'bytes') this.#binary(plan, end - start);
+    if (plan.kind === 'bytes' && !isPlain) this.#binary(plan, end - start);
     else this.#value(plan, 0);
     if (this.#at !== end) throw invalidValue('there are trailing bytes after the value');
   }

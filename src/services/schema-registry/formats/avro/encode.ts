@@ -48,13 +48,13 @@ const OWN_ENCODING: Mismatch = {
     'name of their branch, bytes as base64, and decimals as digits',
 };
 
-export function avroEncoder(plan: Plan, output: Output): Encode {
+export function avroEncoder(plan: Plan, output: Output, isPlain: boolean): Encode {
   const encoder = new Encoder(output);
   return indexing((json) => {
     const start = output.length;
     const mismatch = encoder.encode(plan, json);
     if (mismatch !== null) throw invalidValue(`${mismatch.path.replace(/^\./, '') || 'the value'} ${mismatch.why()}`);
-    if (plan.kind !== 'bytes') return;
+    if (isPlain || plan.kind !== 'bytes') return;
 
     // For a top-level `bytes` schema, Confluent's serializers omit the length prefix.
     const prefixBytes = output.bytes.subarray(start).findIndex((byte) => byte < 0x80) + 1;

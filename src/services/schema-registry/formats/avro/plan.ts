@@ -4,13 +4,13 @@ import type { JsonIndex } from '../bytes/json-index.ts';
 import { Names } from '../bytes/names.ts';
 import type { TimeType } from '../format.ts';
 import { isBigDecimal, isUuid, scaleOf, timeTypeOf } from './logical.ts';
-import { type AvroType, type Branches, branchesOf, branchName, type Field } from './types.ts';
+import { type AvroType, type Branches, branchesOf, branchName, type Field, partsOf } from './types.ts';
 
 /** All plans have the same properties, whatever their kind, which keeps V8's access to them fast. */
 export interface Plan {
   readonly type: AvroType;
   readonly kind: AvroType['kind'];
-  /** The types of a record's fields, a union's branches, or the one type of the items of an array or map. */
+  /** See `partsOf`. */
   readonly children: Plan[];
   /** The names of a record's fields, an enum's symbols or a union's branches. */
   readonly names: Names;
@@ -34,12 +34,7 @@ export function planOf(root: AvroType): Plan {
   const find = (type: AvroType): Plan => getOrInsert(plans, type, () => withoutChildren(type));
   const plan = find(root);
   // The loop also visits the plans that it adds. A chain of named types can be too long for recursion.
-  for (const { type, fields, children } of plans.values()) {
-    if ('items' in type) children.push(find(type.items));
-    for (const child of type.kind === 'union' ? type.branches : fields.map((field) => field.type)) {
-      children.push(find(child));
-    }
-  }
+  for (const { type, children } of plans.values()) for (const part of partsOf(type)) children.push(find(part));
   return plan;
 }
 

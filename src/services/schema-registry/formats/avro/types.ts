@@ -49,10 +49,32 @@ export function branchName(type: AvroType): string {
   return 'fullName' in type ? type.fullName : type.kind;
 }
 
+/** Returns the types of a record's fields, a union's branches, or the one type of the items of an array or map. */
+export function partsOf(type: AvroType): readonly AvroType[] {
+  if (type.kind === 'record') return [...type.fields.values()].map((field) => field.type);
+  if (type.kind === 'union') return type.branches;
+  return 'items' in type ? [type.items] : [];
+}
+
+/** Returns the full name of the type that a schema defines, if it defines one. */
+export function declaredNameOf(tree: JsonTree, outerNamespace = ''): string | undefined {
+  if (!(tree instanceof Map)) return undefined;
+  const name = tree.get('name');
+  const namespace = tree.get('namespace');
+  if (typeof name !== 'string') return undefined;
+  return fullNameOf(name, typeof namespace === 'string' ? namespace : outerNamespace);
+}
+
 /** Reads Avro schemas as Avro's Java library does (https://avro.apache.org/docs/1.12.0/specification/). */
 export class TypeReader {
   /** Named types, keyed by full name. */
   readonly named = new Map<string, NamedType>();
+  readonly #lookUp: ((fullName: string) => JsonTree | undefined) | undefined;
+
+  /** @param lookUp finds the definition of a type that is used before it is defined */
+  constructor(lookUp?: (fullName: string) => JsonTree | undefined) {
+    this.#lookUp = lookUp;
+  }
 
   /** Reads a whole schema, which may use named types from previously read schemas. */
   read(tree: JsonTree): AvroType {
@@ -112,8 +134,15 @@ export class TypeReader {
     const kind = PRIMITIVES.find((each) => each === name);
     if (kind !== undefined) return { kind, json };
     const type = this.named.get(fullNameOf(name, namespace)) ?? this.named.get(name);
-    if (type === undefined) throw invalidSchema(`the type ${name} is not defined; define it first, or add a reference`);
-    return type;
+    if (type !== undefined) return type;
+
+    const definition = this.#lookUp?.(fullNameOf(name, namespace)) ?? this.#lookUp?.(name);
+    if (definition !== undefined) return this.read(definition);
+    const advice =
+      this.#lookUp === undefined
+        ? 'define it first, or add a reference'
+        : 'put its .avsc file beside this one, or name its directory with -I, or importPaths in an init file';
+    throw invalidSchema(`the type ${name} is not defined; ${advice}`);
   }
 
   #union(trees: readonly JsonTree[], namespace: string): AvroType {
@@ -163,17 +192,17 @@ export class TypeReader {
   }
 
   #name(json: JsonMap, outer: string): Named {
-    const given = json.get('name');
-    const space = json.get('namespace');
-    if (typeof given !== 'string') throw invalidSchema('a record, enum or fixed type needs a "name"');
-    const fullName = fullNameOf(given, typeof space === 'string' ? space : outer);
+    const fullName = declaredNameOf(json, outer);
+    if (fullName === undefined) throw invalidSchema('a record, enum or fixed type needs a "name"');
     const dot = fullName.lastIndexOf('.');
     const namespace = fullName.slice(0, Math.max(dot, 0));
     if (fullName.length > MAX_NAME_LENGTH) throw invalidSchema(`a name has more than ${MAX_NAME_LENGTH} characters`);
     const written = aliasesOf(json);
     // Limit the total size of the aliases, because each one is expanded to a full name that repeats the namespace.
     if (written.length * namespace.length > MAX_ALIASES_LENGTH) {
-      throw invalidSchema(`it is too complex: the aliases of ${given} have more than ${MAX_ALIASES_LENGTH} characters`);
+      throw invalidSchema(
+        `it is too complex: the aliases of ${fullName} have more than ${MAX_ALIASES_LENGTH} characters`,
+      );
     }
     const aliases = new Set(written.map((alias) => fullNameOf(alias, namespace)));
     return { name: fullName.slice(dot + 1), namespace, fullName, aliases, json };

@@ -160,9 +160,8 @@ export class Decoder {
     output.byte(Token.STRING);
   }
 
-  #enum({ name, names, indexes, isOpen, isNullValue }: EnumPlan, number: number): void {
+  #enum({ names, indexes, isNullValue }: EnumPlan, number: number): void {
     const index = indexes.get(number);
-    if (index === undefined && !isOpen) throw invalidValue(`${name} has no value ${number}`);
     if (isNullValue && number === 0) this.#output.ascii('null');
     else if (index === undefined) writeInteger(this.#output, number);
     else names.writeString(this.#output, index);
@@ -228,13 +227,14 @@ export class Decoder {
   }
 
   #jsonValue(plan: MessagePlan, known: readonly WireField[], depth: number): void {
-    const number = known[0]?.number;
+    // Google's libraries also print a value of no kind as null, which is field 1.
+    const number = known[0]?.number ?? 1;
     const start = this.#output.length;
-    if (number !== undefined) this.#fieldByNumber(plan, number, known, depth);
+    this.#fieldByNumber(plan, number, known, depth);
     const first = String.fromCharCode(this.#output.bytes[start] ?? 0);
     // Reject values that would not survive a round trip through JSON: NaN would become a string, and an unknown
     // `NullValue` would become a number.
-    if (number === undefined || (number === 1 && first !== 'n') || (number === 2 && first === '"')) {
+    if ((number === 1 && first !== 'n') || (number === 2 && first === '"')) {
       throw invalidValue('a google.protobuf.Value cannot be represented as JSON');
     }
   }

@@ -312,12 +312,12 @@ class Encoder {
     this.#varint(this.#enumNumber(plan, node) ?? mustBe(`one of ${plan.names.all.slice(0, 20).join(', ')}`));
   }
 
-  #enumNumber({ names, numbers, indexes, isOpen, isNullValue }: EnumPlan, node: Node): number | undefined {
+  #enumNumber({ names, numbers, isNullValue }: EnumPlan, node: Node): number | undefined {
     const given = this.#json.kind(node);
     if (given === Kind.NULL) return isNullValue ? 0 : undefined;
     if (given === Kind.STRING) return numbers[names.indexOf(this.#json, node, 0)];
     const number = this.#integerOf(node, INTEGERS.int32);
-    return number !== undefined && (isOpen || indexes.has(Number(number))) ? Number(number) : undefined;
+    return number === undefined ? undefined : Number(number);
   }
 
   #float(kind: FloatKind, node: Node): void {

@@ -77,7 +77,7 @@ export class Linker {
         if (object !== undefined && named !== undefined) object.type = this.#find(named, fullName).fullName;
       }
     }
-    for (const { descriptor } of this.#files) this.#declareExtensions(descriptor);
+    for (const file of this.#files) this.#declareExtensions(file);
     const scope = scopeOf(own.descriptor);
     for (const method of (own.descriptor.service ?? []).flatMap((each) => each.method ?? [])) {
       method.inputType = this.#find(method.inputType!, scope).fullName;
@@ -85,13 +85,20 @@ export class Linker {
     }
   }
 
-  #declareExtensions(file: FileDescriptor): void {
+  #declareExtensions({ descriptor: file, extensions = [] }: ProtoFile): void {
     for (const [scope, { extension = [] }] of scopesIn(file)) {
       for (const field of extension) {
         this.#resolveField(field, scope);
         const ofType = this.extensions.get(field.extendee!) ?? new Map<string, FieldDescriptor>();
         this.extensions.set(field.extendee!, ofType.set(`${scope}.${field.name}`, field));
       }
+    }
+
+    for (const [at, object] of extensions.entries()) {
+      const { extendee, typeName = object.type } = file.extension![at]!;
+      // Custom options are not part of any value, and those of unrelated files may share a number.
+      if (extendee!.startsWith('.google.protobuf.')) continue;
+      this.#packageOf(file).add(Object.assign(object, { extend: extendee, type: typeName }));
     }
   }
 
@@ -135,10 +142,11 @@ export class Linker {
         all.set(fullName, { fullName, file, message, enum: enumType[at - nestedType.length], all });
       }
     }
-    const space = file.package === undefined ? this.root : this.root.define(file.package);
-    for (const type of types) {
-      space.add(type);
-    }
+    for (const type of types) this.#packageOf(file).add(type);
+  }
+
+  #packageOf(file: FileDescriptor): protobuf.Namespace {
+    return file.package === undefined ? this.root : this.root.define(file.package);
   }
 
   #resolveField(field: FieldDescriptor, scope: string): void {

@@ -8,6 +8,8 @@ export interface ProtoFile {
   readonly descriptor: FileDescriptor;
   /** The file's messages and enums as protobufjs objects, for encoding and decoding. */
   readonly types: readonly protobuf.ReflectionObject[];
+  /** The objects of `descriptor.extension`. */
+  readonly extensions?: readonly protobuf.Field[];
 }
 
 interface Statement {
@@ -34,6 +36,7 @@ export function parseFile(text: string): ProtoFile {
   const head = parse({ text: '', line: 1 });
   const { messageType, enumType, service, extension } = describe([]);
   const types: protobuf.ReflectionObject[] = [];
+  const extensions: protobuf.Field[] = [];
 
   for (const statement of all.filter((each) => !CONTEXT.test(each.text))) {
     const { space, imports, weakImports } = parse(statement);
@@ -47,6 +50,7 @@ export function parseFile(text: string): ProtoFile {
     service.push(...described.service);
     extension.push(...described.extension);
     types.push(...space.nestedArray.filter((each) => each instanceof protobuf.Type || each instanceof protobuf.Enum));
+    extensions.push(...space.nestedArray.filter((each) => each instanceof protobuf.Field));
   }
 
   const [, keyword, version] = /\b(syntax|edition) ?= ?["'](\w+)/.exec(context) ?? [];
@@ -63,7 +67,7 @@ export function parseFile(text: string): ProtoFile {
     service,
     extension,
   };
-  return { descriptor, types };
+  return { descriptor, types, extensions };
 }
 
 function parseStatement(context: string, { text, line }: Statement) {

@@ -19,14 +19,11 @@ export type ValuePlan = { readonly wireType: number } & (
 export type IntegerPlan = (typeof INTEGERS)[keyof typeof INTEGERS];
 
 export interface EnumPlan {
-  readonly name: string;
   readonly names: Names;
   /** The number of each name. */
   readonly numbers: readonly number[];
   /** The index of the name that is shown for a number. */
   readonly indexes: ReadonlyMap<number, number>;
-  /** Whether it accepts numbers that it does not declare, as in proto3. */
-  readonly isOpen: boolean;
   readonly isNullValue: boolean;
 }
 
@@ -153,11 +150,9 @@ function enumPlan(type: protobuf.Enum): EnumPlan {
     const numbers = Object.values(type.values);
     const shown = [...numbers.entries()].filter(([index, number]) => type.valuesById[number] === names[index]);
     return {
-      name: type.name,
       names: new Names(names),
       numbers,
       indexes: new Map(shown.map(([index, number]) => [number, index])),
-      isOpen: Reflect.get(type, '_features').enum_type !== 'CLOSED',
       isNullValue: wellKnownName(type) === 'NullValue',
     };
   });

@@ -1,13 +1,15 @@
 import protobuf from 'protobufjs';
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { invalidValue } from '../../errors.ts';
+import type { PlainUse } from '../../wire.ts';
 import { indexing } from '../bytes/json-index.ts';
 import type { Output } from '../bytes/output.ts';
-import type { Decode, Encode, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
+import type { Decode, Encode, Frame, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
 import { protobufProblems } from './compatibility.ts';
 import { Decoder } from './decode.ts';
 import { camelCase, type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
 import { encodeProtobuf } from './encode.ts';
+import { lengthPrefixFrame } from './length-prefix.ts';
 import { Linker } from './link.ts';
 import { OptionCodec } from './options.ts';
 import { parseFile } from './parse.ts';
@@ -116,20 +118,24 @@ class ProtobufSchema implements ParsedSchema {
     return this.#message(given).name;
   }
 
-  decoder(output: Output, plainType?: string): Decode {
-    return this.#decoder(new Decoder(output, false), plainType);
+  frame(message: string | undefined): Frame {
+    return lengthPrefixFrame(this.#message(message).plan);
   }
 
-  declaredNamesDecoder(output: Output, plainType?: string): Decode | undefined {
+  decoder(output: Output, plain?: PlainUse): Decode {
+    return this.#decoder(new Decoder(output, false), plain);
+  }
+
+  declaredNamesDecoder(output: Output, plain?: PlainUse): Decode | undefined {
     this.#hasRenamedFields ??= [...this.declarations.values()].some(({ message }) =>
       message?.field?.some(({ name = '', jsonName }) => (jsonName ?? camelCase(name)) !== name),
     );
-    return this.#hasRenamedFields ? this.#decoder(new Decoder(output, true), plainType) : undefined;
+    return this.#hasRenamedFields ? this.#decoder(new Decoder(output, true), plain) : undefined;
   }
 
-  #decoder(decoder: Decoder, plainType: string | undefined): Decode {
-    if (plainType !== undefined) {
-      const { name, plan } = this.#message(plainType);
+  #decoder(decoder: Decoder, plain: PlainUse | undefined): Decode {
+    if (plain !== undefined) {
+      const { name, plan } = this.#message(plain.message);
       return (bytes, start, end) => {
         decoder.message(plan, { bytes, start, end }, 0);
         return name;

@@ -14,8 +14,8 @@ const OF_PROTOBUF = new Map<string, () => protobuf.INamespace>([
   ['type', () => require('protobufjs/google/protobuf/type.json')],
 ]);
 
-const message = (name: string, fields: string): string =>
-  `message ${name} { ${fields.replace(/ ?([^,]+),?/g, numbered(1))} }`;
+const fields = (list: string): string => list.replace(/ ?([^,]+),?/g, numbered(1));
+const message = (name: string, list: string): string => `message ${name} { ${fields(list)} }`;
 const enumeration = (name: string, values: string): string =>
   `enum ${name} { ${values.replace(/(\w+)/g, numbered(0))} }`;
 const imports = (...names: string[]): string => names.map((name) => `import "google/protobuf/${name}.proto";`).join('');
@@ -30,14 +30,10 @@ const OF_GOOGLE = new Map(
     color:
       imports('wrappers') + message('Color', 'float red, float green, float blue, google.protobuf.FloatValue alpha'),
     date: message('Date', 'int32 year, int32 month, int32 day'),
-    datetime:
-      imports('duration') +
-      message(
-        'DateTime',
-        'int32 year, int32 month, int32 day, int32 hours, int32 minutes, int32 seconds, int32 nanos, ' +
-          'google.protobuf.Duration utc_offset, TimeZone time_zone',
-      ) +
-      message('TimeZone', 'string id, string version'),
+    datetime: `${imports('duration')} message DateTime {
+      ${fields('int32 year, int32 month, int32 day, int32 hours, int32 minutes, int32 seconds, int32 nanos')}
+      oneof time_offset { google.protobuf.Duration utc_offset = 8; TimeZone time_zone = 9; } }
+      ${message('TimeZone', 'string id, string version')}`,
     dayofweek: enumeration(
       'DayOfWeek',
       'DAY_OF_WEEK_UNSPECIFIED MONDAY TUESDAY WEDNESDAY THURSDAY FRIDAY SATURDAY SUNDAY',
@@ -54,10 +50,8 @@ const OF_GOOGLE = new Map(
       'Month',
       'MONTH_UNSPECIFIED JANUARY FEBRUARY MARCH APRIL MAY JUNE JULY AUGUST SEPTEMBER OCTOBER NOVEMBER DECEMBER',
     ),
-    phone_number: message('PhoneNumber', 'string e164_number, ShortCode short_code, string extension').replace(
-      /\}$/,
-      `${message('ShortCode', 'string region_code, string number')} }`,
-    ),
+    phone_number: `message PhoneNumber { ${message('ShortCode', 'string region_code, string number')}
+      oneof kind { string e164_number = 1; ShortCode short_code = 2; } string extension = 3; }`,
     postal_address: message(
       'PostalAddress',
       'int32 revision, string region_code, string language_code, string postal_code, string sorting_code, ' +

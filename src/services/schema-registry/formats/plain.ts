@@ -1,0 +1,41 @@
+import { invalidValue } from '../errors.ts';
+import type { Framing, PlainUse } from '../wire.ts';
+import type { Output } from './bytes/output.ts';
+import type { Frame, ParsedSchema } from './format.ts';
+
+/** How a schema applies to values that have no schema ID: their message type, and the header before their data. */
+export class PlainLayout {
+  /** Protobuf only: the full name of the message type. */
+  readonly message: string | undefined;
+  readonly frame: Frame | undefined;
+  readonly #named: Framing | undefined;
+
+  /** Throws if the message type is unknown or ambiguous, or if the schema's format does not have the framing. */
+  constructor(schema: ParsedSchema, { message, framing }: PlainUse) {
+    this.message = schema.plainMessageType?.(message);
+    this.#named = framing;
+    if (framing === 'none') return;
+
+    this.frame = schema.frame?.(this.message);
+    if (framing !== undefined && framing !== this.frame?.name) {
+      throw invalidValue(`the framing ${framing} is only for ${framing === 'single-object' ? 'Avro' : 'Protobuf'}`);
+    }
+  }
+
+  /** Returns where a value's data starts. Throws if it lacks the framing that was named. */
+  dataStart(bytes: Buffer, start: number, end: number): number {
+    if (this.frame === undefined) return start;
+    const dataStart = this.frame.dataStart(bytes, start, end, this.#named !== undefined);
+    if (dataStart > start || this.#named === undefined) return dataStart;
+    throw invalidValue(`it does not have the framing ${this.#named}`);
+  }
+
+  /** Puts the header of the framing that was named before the data that was written from `start`. */
+  addHeader(output: Output, start: number): void {
+    if (this.frame === undefined || this.#named === undefined) return;
+    const header = this.frame.header(output.length - start);
+    output.reserve(header.length).copyWithin(start + header.length, start, output.length);
+    output.bytes.set(header, start);
+    output.length += header.length;
+  }
+}
