@@ -171,7 +171,7 @@ function addGroupCommands(program: Command, run: Run): void {
 function addQueueCommands(program: Command, run: Run): void {
   const queue = program.command('queue').description('list queues; list, retry and discard dead letters');
   withClientOptions(queue.command('list'))
-    .description('list queues with their counts of waiting, active, delayed and dead-lettered messages')
+    .description('list queues with their counts of waiting, active, delayed and dead-lettered jobs')
     .action(run((actions) => actions.listQueues));
   withClientOptions(queue.command('dead-letters'))
     .description('list the dead letters of a queue, with their errors')
@@ -247,9 +247,9 @@ function addSchemaCommands(program: Command, run: Run): void {
     .action(run((actions) => actions.useSchema));
 
   withDryRun(command('delete'))
-    .description('delete subjects or versions; their messages can still be decoded')
+    .description('delete subjects or versions; their records can still be decoded')
     .argument('<subject...>', 'SUBJECT for all its versions, or SUBJECT@VERSION')
-    .option('--permanent', 'also remove the schemas, so that their messages can no longer be decoded')
+    .option('--permanent', 'also remove the schemas, so that their records can no longer be decoded')
     .option('-y, --yes', 'with --permanent, do not ask for confirmation; required without a terminal')
     .option(...force)
     .action(run((actions) => actions.deleteSchemas));
@@ -541,7 +541,7 @@ function addProduceCommand(program: Command, run: Run): void {
 
   withChangeOptions(program.command('cancel'))
     .description('cancel delayed messages')
-    .argument('<id...>', 'the message IDs printed by samsa produce --delay')
+    .argument('<id...>', 'the IDs printed by samsa produce --delay')
     .action(run((actions) => actions.cancel));
 }
 
@@ -674,7 +674,7 @@ function addAdminCommands(cluster: Command, run: Run): void {
     .description('elect the preferred leader (the first replica) of each partition')
     .argument(...TOPICS)
     .option(...PARTITION)
-    .option('--unclean', 'elect any live replica for leaderless partitions; this can lose acknowledged messages')
+    .option('--unclean', 'elect any live replica for leaderless partitions; this can lose acknowledged records')
     .option('--yes', 'skip the confirmation prompt for an unclean election')
     .action(run((actions) => actions.elect));
   withChangeOptions(cluster.command('accept-loss'))

@@ -474,7 +474,7 @@ export const samsaKeys = {
     default: '158112000000',
     importance: 'LOW',
     valid: '[0,...]',
-    description: 'The longest delay that a message may have. The default is five years.',
+    description: 'The longest delay that a record may have. The default is five years.',
   },
   'samsa.scheduler.max.messages': {
     type: 'INT',

@@ -13,7 +13,7 @@ export const topicKeys = {
     valid: '[compact, delete]',
     brokerKeys: ['log.cleanup.policy'],
     description:
-      'The "delete" policy removes old messages when the retention time or size is exceeded. The "compact" policy keeps the latest message for each key.',
+      'The "delete" policy removes old records when the retention time or size is exceeded. The "compact" policy keeps the latest record for each key.',
   },
   'compression.gzip.level': {
     type: 'INT',
@@ -35,7 +35,7 @@ export const topicKeys = {
     valid: '[uncompressed, zstd, lz4, snappy, gzip, producer]',
     brokerKeys: ['compression.type'],
     description:
-      'The compression codec for stored messages. The value "producer" keeps the codec that the producer used, which is fastest.',
+      'The compression codec for stored records. The value "producer" keeps the codec that the producer used, which is fastest.',
   },
   'compression.zstd.level': {
     type: 'INT',
@@ -69,7 +69,7 @@ export const topicKeys = {
     valid: '[1,...]',
     brokerKeys: ['log.flush.interval.messages'],
     description:
-      'Flushes the log to disk after this many messages. Matters only with `samsa.durable=false`, where 1 makes acknowledged messages survive a power failure.',
+      'Flushes the log to disk after this many records. Matters only with `samsa.durable=false`, where 1 makes acknowledged records survive a power failure.',
   },
   'flush.ms': {
     type: 'LONG',
@@ -124,14 +124,14 @@ export const topicKeys = {
     default: '9223372036854775807',
     valid: '[1,...]',
     brokerKeys: ['log.cleaner.max.compaction.lag.ms'],
-    description: 'The maximum time that a message can remain ineligible for compaction.',
+    description: 'The maximum time that a record can remain ineligible for compaction.',
   },
   'max.decompressed.message.bytes': {
     type: 'INT',
     default: '2147483639',
     valid: '[1,...,2147483639]',
     brokerKeys: ['max.decompressed.message.bytes'],
-    description: 'The maximum message size, after decompression.',
+    description: 'The maximum record size, after decompression.',
   },
   'max.message.bytes': {
     type: 'INT',
@@ -145,21 +145,21 @@ export const topicKeys = {
     default: '3600000',
     valid: '[0,...]',
     brokerKeys: ['log.message.timestamp.after.max.ms'],
-    description: 'Messages with a timestamp further in the future than this are rejected.',
+    description: 'Records with a timestamp further in the future than this are rejected.',
   },
   'message.timestamp.before.max.ms': {
     type: 'LONG',
     default: '9223372036854775807',
     valid: '[0,...]',
     brokerKeys: ['log.message.timestamp.before.max.ms'],
-    description: 'Messages with a timestamp further in the past than this are rejected.',
+    description: 'Records with a timestamp further in the past than this are rejected.',
   },
   'message.timestamp.type': {
     type: 'STRING',
     default: 'CreateTime',
     valid: '[CreateTime, LogAppendTime]',
     brokerKeys: ['log.message.timestamp.type'],
-    description: 'Whether message timestamps are set by the producer (CreateTime) or the broker (LogAppendTime).',
+    description: 'Whether record timestamps are set by the producer (CreateTime) or the broker (LogAppendTime).',
   },
   'min.cleanable.dirty.ratio': {
     type: 'DOUBLE',
@@ -174,7 +174,7 @@ export const topicKeys = {
     default: '0',
     valid: '[0,...]',
     brokerKeys: ['log.cleaner.min.compaction.lag.ms'],
-    description: 'The minimum time before a message becomes eligible for compaction.',
+    description: 'The minimum time before a record becomes eligible for compaction.',
   },
   'min.insync.replicas': {
     type: 'INT',
@@ -224,14 +224,14 @@ export const topicKeys = {
     type: 'LONG',
     default: '-1',
     brokerKeys: ['log.retention.bytes'],
-    description: 'The oldest messages are deleted when a partition exceeds this size. -1 means no limit.',
+    description: 'The oldest records are deleted when a partition exceeds this size. -1 means no limit.',
   },
   'retention.ms': {
     type: 'LONG',
     default: '604800000',
     valid: '[-1,...]',
     brokerKeys: ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
-    description: 'Messages older than this are deleted. -1 keeps them forever.',
+    description: 'Records older than this are deleted. -1 keeps them forever.',
   },
   'segment.bytes': {
     type: 'INT',
@@ -266,6 +266,6 @@ export const topicKeys = {
     default: 'false',
     brokerKeys: ['unclean.leader.election.enable'],
     description:
-      'Whether an out-of-sync replica may be elected leader as a last resort. This can lose acknowledged messages.',
+      'Whether an out-of-sync replica may be elected leader as a last resort. This can lose acknowledged records.',
   },
 } as const satisfies Record<string, TopicKey & ({ ignored: true } | { description: string })>;
