@@ -375,9 +375,9 @@ describe('the test mode process', () => {
   });
 });
 
-test('docs/guides/testing/test-mode.md lists every control route and its fields, and no others', async () => {
+test('docs/reference/control-routes.md lists every control route and its fields, and no others', async () => {
   await using target = await startBroker();
-  const rows = readFileSync(join(ROOT, 'docs', 'guides', 'testing', 'test-mode.md'), 'utf8').matchAll(
+  const rows = readFileSync(join(ROOT, 'docs', 'reference', 'control-routes.md'), 'utf8').matchAll(
     /^\| `([A-Z]+ \/.*?)` \|(.*?)\|/gm,
   );
   const documented = new Map(

@@ -1,5 +1,5 @@
 /**
- * The routes of the control interface (docs/guides/testing/test-mode.md). Each one passes its fields to a method of the
+ * The routes of the control interface (docs/reference/control-routes.md). Each one passes its fields to a method of the
  * embedded API, which validates them.
  */
 
