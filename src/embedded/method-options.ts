@@ -1,7 +1,7 @@
 /** The options of the embedded API's methods, each with the function that validates it. */
 import type { Start } from '../client/consume/start.ts';
 import { PARTITIONER_NAMES } from '../client/produce/partitioner.ts';
-import { FRAMINGS } from '../services/schema-registry/wire.ts';
+import { FRAMINGS } from '../client/schemas/framings.ts';
 import { amountOf, booleanOf, fieldsOf, integerOf, oneOf, stringOf } from './read-options.ts';
 
 const schemaOf = fieldsOf({

@@ -3,9 +3,9 @@
  * runs.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { FRAMINGS } from '../../client/schemas/framings.ts';
 import { plainValue } from '../../common/config/units.ts';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
-import { FRAMINGS } from '../../services/schema-registry/wire.ts';
 import { addChaosCommand } from '../chaos/command.ts';
 import { collect, DATA_DIR, FROM_ENV, PORT } from '../node-options.ts';
 import { exitCodeOf, StopSignals } from '../stop-signals.ts';

@@ -3,13 +3,12 @@
  * one.
  */
 import type { ConsumedMessage } from '../../client/messages.ts';
+import { FRAMINGS, type Framing } from '../../client/schemas/framings.ts';
 
 export type MessagePart = 'key' | 'value';
 export const PARTS = ['key', 'value'] as const;
 
-/** What precedes data that has no schema ID: Avro's marker and fingerprint, or a Protobuf message's length. */
-export const FRAMINGS = ['single-object', 'length-prefix', 'none'] as const;
-export type Framing = (typeof FRAMINGS)[number];
+export { FRAMINGS, type Framing };
 
 /** How a schema applies to data that has no schema ID. */
 export interface PlainUse {
