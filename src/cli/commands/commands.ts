@@ -530,13 +530,13 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('--at <date>', 'deliver the messages at this time, such as 2030-01-31T09:00Z, and print their IDs')
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
     .option('--schema <subject>', 'encode JSON values with a schema: SUBJECT, SUBJECT@VERSION or a schema ID')
-    .option('--key-schema <subject>', 'encode JSON keys with a schema; takes the same values as --schema');
+    .option('--key-schema <subject>', 'encode JSON keys with a schema; takes the same values as --schema')
+    .option('--time-zone <zone>', 'with --schema, the zone of timestamps without one, such as UTC');
   withPlainSchemaOptions(produce)
     .optionsGroup('CSV options:')
     .option('--csv', 'read CSV with a header row, and send each row as a JSON object')
     .option('--header-line <n>', 'the line of the header row (default: detected)', integer)
     .option('--null-text <text>', 'the text of a cell that is null, such as NULL')
-    .option('--time-zone <zone>', 'with --schema, the zone of timestamps without one, such as UTC')
     .action(run((actions) => actions.produce));
 
   withChangeOptions(program.command('cancel'))

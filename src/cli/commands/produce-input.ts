@@ -59,8 +59,8 @@ export class ProduceInput {
       throw new UsageError('--header-line needs --csv, and counts from 1');
     }
     if (flags.nullText !== undefined && csv !== true) throw new UsageError('--null-text needs --csv');
-    if (flags.timeZone !== undefined && (csv !== true || !(hasSchema(flags, 'value') || hasSchema(flags, 'key')))) {
-      throw new UsageError('--time-zone needs --csv and --schema');
+    if (flags.timeZone !== undefined && !hasSchema(flags, 'value') && !hasSchema(flags, 'key')) {
+      throw new UsageError('--time-zone needs --schema');
     }
     if (files.length > 0 && [csv, flags.json, delimiter, keyDelimiter].some((flag) => flag !== undefined)) {
       throw new UsageError(
@@ -123,6 +123,7 @@ export class ProduceInput {
         headerLine,
         nullText,
         hasSchema: hasSchema(this.#flags, 'value'),
+        onNote: (note) => this.#session.stderr.write(`samsa: ${note}\n`),
       });
     }
 

@@ -7,7 +7,7 @@ import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { silentLogger } from '../../common/platform/logging/logger.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import { mayBePlain } from '../../services/records/messages/undecoded.ts';
-import type { CellOptions } from '../../services/schema-registry/cells.ts';
+import type { ConversionOptions } from '../../services/schema-registry/formats/conversion.ts';
 import type { SchemaRegistry } from '../../services/schema-registry/registry.ts';
 import { hasSavedChoice } from '../../services/schema-registry/saved-choice.ts';
 import type { Choice, Choices, SchemaValues } from '../../services/schema-registry/values.ts';
@@ -106,7 +106,7 @@ export class Schemas {
   }
 
   /** Returns a function that encodes a batch of messages. Rejects immediately if a requested schema does not exist. */
-  async encoder(topic: string, flags: SchemaFlags & CellOptions & { readonly csv?: boolean }): Promise<Encode> {
+  async encoder(topic: string, flags: SchemaFlags & ConversionOptions): Promise<Encode> {
     const choices = await choicesOf(flags, true);
     if (choices === undefined) return async (messages) => messages;
     const values = await this.#valuesFor(choices);
@@ -115,7 +115,7 @@ export class Schemas {
         topic,
         maxBytes: MAX_ENCODED_BYTES,
         where: () => 'the ',
-        cells: flags.csv === true ? flags : undefined,
+        conversion: flags,
         onMisfit,
       });
     await encode([], () => {});

@@ -26,7 +26,7 @@ import { plainValue } from '../../common/config/units.ts';
 import { readTextFile } from '../../common/platform/files/read-text-file.ts';
 import { invalid } from '../records/json/invalid.ts';
 import { toBytes, toHeaders } from '../records/json/json-values.ts';
-import type { CellOptions } from '../schema-registry/cells.ts';
+import type { ConversionOptions } from '../schema-registry/formats/conversion.ts';
 import type { Choice, Choices } from '../schema-registry/values.ts';
 import { DeclaredRecords } from './declared-records.ts';
 import initSchema from './init.schema.json' with { type: 'json' };
@@ -41,8 +41,9 @@ export interface InitDeclaration {
 
 export interface DeclaredTopic extends InitDeclaration, NewTopic, Choices {
   readonly records: DeclaredRecords;
-  /** Set if the records are CSV rows. */
-  readonly cells: CellOptions | undefined;
+  readonly conversion: ConversionOptions;
+  /** What was skipped or named while reading its file. */
+  readonly notes: readonly string[];
   /** Whether every start creates the topic if it is missing, even if an operator has deleted it. */
   readonly isRecreated?: boolean;
 }
@@ -157,7 +158,7 @@ async function declaredTopic(
   }
 
   const records = new DeclaredRecords();
-  await readRecordsFile(topic, source, place, (group) => records.add(group));
+  const notes = await readRecordsFile(topic, source, place, (group) => records.add(group));
   records.add(
     (topic.records ?? []).map((each, at) =>
       checked(
@@ -175,7 +176,8 @@ async function declaredTopic(
     keySchema: keySchema && (await declaredChoice(keySchema, () => place('keySchema'), source)),
     valueSchema: valueSchema && (await declaredChoice(valueSchema, () => place('valueSchema'), source)),
     records,
-    cells: csv && { ...csv, keyField: topic.keyField },
+    notes,
+    conversion: { ...csv, csv: csv !== undefined, keyField: topic.keyField },
   };
 }
 
@@ -215,16 +217,20 @@ function declaredRecord(record: InitRecord, { name, partitions }: InitTopic): Me
   return { key: toBytes(key, 'key'), value: toBytes(value, 'value'), headers: list, partition, timestamp };
 }
 
+/** Resolves with the notes on the file. */
 async function readRecordsFile(
   topic: InitTopic,
   source: Source,
   place: InitDeclaration['place'],
   add: (records: InitRecord[]) => void,
-): Promise<void> {
+): Promise<string[]> {
   // The content has been validated.
   const { schemas = [] }: InitState = Object(source.content);
+  const notes: string[] = [];
   try {
-    for await (const group of fileRecords(topic, source.directory, schemas.length)) add(group);
+    const groups = fileRecords(topic, source.directory, schemas.length, (note) => notes.push(note));
+    for await (const group of groups) add(group);
+    return notes;
   } catch (cause) {
     throw new InitError(`${place('recordsFile')}: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }

@@ -471,6 +471,7 @@ class InitRun {
     const identity = ['records', topic.name, topic.records.length];
     if (this.#applied.has(identity) && !this.#createdTopics.has(topic.name)) return this.#applied.add(identity);
 
+    for (const note of topic.notes) this.#logger.warn({}, `${topic.place('recordsFile')}: ${note}`);
     const records = { place: () => topic.place('records') };
     const seed = () =>
       seedRecords(
@@ -520,7 +521,7 @@ class InitRun {
 
   async *#encode(topic: DeclaredTopic): AsyncGenerator<readonly Message[]> {
     const { cluster } = this.#client;
-    const { keySchema, valueSchema, cells } = topic;
+    const { keySchema, valueSchema, conversion } = topic;
     const values = (keySchema ?? valueSchema) && (await this.#schemaValues());
     for (const { start, records } of topic.records.groups()) {
       // A large file must not keep the broker from sending heartbeats.
@@ -528,7 +529,7 @@ class InitRun {
 
       const where = (at: number): string => `records[${start + at}].`;
       yield values
-        ? await values.encodeAll(records, topic, { topic: topic.name, maxBytes: 2 ** 31, where, cells })
+        ? await values.encodeAll(records, topic, { topic: topic.name, maxBytes: 2 ** 31, where, conversion })
         : records;
     }
   }

@@ -33,6 +33,7 @@ export async function* fileRecords(
   topic: InitTopic,
   directory: string,
   schemaCount: number,
+  onNote: (note: string) => void,
 ): AsyncGenerator<InitRecord[]> {
   const { recordsFile } = topic;
   if (recordsFile === undefined) {
@@ -52,6 +53,7 @@ export async function* fileRecords(
       : (await import('../records/files/csv.ts')).csvRows(chunks, 'the file', {
           ...csv,
           hasSchema: topic.valueSchema !== undefined,
+          onNote,
         });
   const options = { isRow: csv !== undefined, keepsTimestamp: keepsTimestamps, schemaCount };
   try {

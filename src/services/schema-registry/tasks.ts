@@ -11,6 +11,7 @@ import { abridged } from '../../common/text/wording.ts';
 import { invalidSchema, messageOf, RegistryError } from './errors.ts';
 import { parseAvro } from './formats/avro/avro.ts';
 import { Output, ValueTooLargeError } from './formats/bytes/output.ts';
+import { type ConversionOptions, Converter } from './formats/conversion.ts';
 import type { Incompatibility, ParsedSchema, Source } from './formats/format.ts';
 import { parseJsonSchema } from './formats/json/json.ts';
 import { PlainLayout } from './formats/plain.ts';
@@ -143,10 +144,6 @@ export const compareSchemas = task(
   },
 );
 
-export const describeRow = task('row', (input: { source: SchemaSource; message: string | undefined }, cache) =>
-  parsed(input.source, cache).rowType(input.message),
-);
-
 /** Checks how a plain schema is used. For Protobuf, returns the full name of the message type. */
 export const plainMessageType = task(
   'plain-message-type',
@@ -234,6 +231,7 @@ interface EncodeInput {
   readonly maxBytes: number;
   /** Whether to continue after a value that does not fit the schema. */
   readonly continues?: boolean | undefined;
+  readonly conversion?: ConversionOptions | undefined;
 }
 
 export interface EncodedValues {
@@ -241,6 +239,7 @@ export interface EncodedValues {
   readonly values: Packed;
   /** The failures, by the index of the value. */
   readonly failures: ReadonlyMap<number, EncodeFailure>;
+  readonly changedKeys: Converter['changedKeys'];
 }
 
 /** Encodes JSON values with a schema. The results end with the first failure, unless `continues` is set. */
@@ -254,7 +253,9 @@ function encodeBatch(input: EncodeInput, cache: TaskCache): EncodedValues {
   const prefix = Buffer.from(input.prefix);
   const results = new Results(json.length + countOf(values) * prefix.length);
   const { output } = results;
-  const encode = schema.encoder(output, input.message, plain !== undefined);
+  const converter = new Converter(input.conversion);
+  const encodeAsGiven = schema.encoder(output, input.message, plain !== undefined);
+  const encode = converter.around(encodeAsGiven, output, () => schema.valueType(input.message));
 
   const failures = new Map<number, EncodeFailure>();
   for (let index = 0, bytesLeft = input.maxBytes; index < countOf(values); index++) {
@@ -275,7 +276,7 @@ function encodeBatch(input: EncodeInput, cache: TaskCache): EncodedValues {
       if (kind === 'tooLarge' || input.continues !== true) break;
     }
   }
-  return { values: results.packed(), failures };
+  return { values: results.packed(), failures, changedKeys: converter.changedKeys };
 }
 
 /** Collects the converted values of one task. Its memory is new, so no other client's data can show through. */

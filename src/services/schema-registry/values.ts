@@ -9,8 +9,8 @@ import { formatGuid } from '../../client/schemas/schema-content.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
-import { CellConverter, type CellOptions } from './cells.ts';
 import { invalidValue, RegistryError } from './errors.ts';
+import type { ConversionOptions } from './formats/conversion.ts';
 import { countOf, pack, unpack } from './packed.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
 import { LATEST, versionOf, versionsWithId } from './queries.ts';
@@ -23,7 +23,6 @@ import { qualified } from './subjects.ts';
 import {
   type DecodedValues,
   decodeValues,
-  describeRow,
   type EncodeFailure,
   encodeValues,
   plainMessageType,
@@ -61,8 +60,7 @@ export interface EncodeOptions {
    * encoding.
    */
   readonly reserve?: (bytes: number) => void;
-  /** Set if the keys and values come from CSV, so that their strings may stand for other types. */
-  readonly cells?: CellOptions | undefined;
+  readonly conversion?: ConversionOptions | undefined;
   /** If set, a message that does not fit its schema is reported here, and the others are encoded. */
   readonly onMisfit?: ((index: number, error: KafkaError) => void) | undefined;
 }
@@ -271,8 +269,8 @@ export class SchemaValues {
     const all = [...messages];
     let bytesLeft = options.maxBytes;
     try {
-      if (options.cells !== undefined) await this.#typeCells(all, choices, options.cells, options);
-      for (const part of PARTS) {
+      // Converting a value can change the key that was taken from it.
+      for (const part of PARTS.toReversed()) {
         const choice = choices[`${part}Schema`];
         if (choice !== undefined) bytesLeft -= await this.#encodePart(all, part, choice, bytesLeft, options);
       }
@@ -293,34 +291,6 @@ export class SchemaValues {
     return { keySchema, valueSchema };
   }
 
-  /** Replaces the entries of `messages` in place. One that is refused becomes empty, so that it is reported only once. */
-  async #typeCells(messages: Message[], choices: Choices, cells: CellOptions, options: EncodeOptions): Promise<void> {
-    const describe = (part: MessagePart) => {
-      const choice = choices[`${part}Schema`];
-      const schema = choice && this.#choose(choice, options.topic, part);
-      return schema && this.#parser.run(describeRow, { source: schema.source(), message: schema.message });
-    };
-    const converter = new CellConverter(await describe('key'), await describe('value'), cells);
-
-    for (const [at, message] of messages.entries()) {
-      let part: MessagePart = 'value';
-      try {
-        const typed = converter.withTypedValue(message);
-        part = 'key';
-        messages[at] = converter.withTypedKey(typed);
-      } catch (cause) {
-        if (!(cause instanceof RegistryError)) throw cause;
-        const error = new KafkaError(
-          'INVALID_REQUEST',
-          `${options.where(at)}${part} cannot be converted: ${cause.message}`,
-        );
-        if (options.onMisfit === undefined) throw error;
-        options.onMisfit(at, error);
-        messages[at] = {};
-      }
-    }
-  }
-
   /**
    * Encodes either the keys or the values of the messages, replacing the entries of `messages` in place. Resolves with
    * the total encoded size.
@@ -337,6 +307,7 @@ export class SchemaValues {
     const prefix = Buffer.alloc(schema.isPlain ? 0 : ID_BYTES);
     if (!schema.isPlain) prefix.writeInt32BE(schema.id, 1);
     const { onMisfit } = options;
+    const { csv, keyField, nullText, timeZone } = options.conversion ?? {};
     const reject = (at: number, failure: EncodeFailure): void => {
       const error = encodeError(options.where(at) + part, schema, failure, options.maxBytes);
       if (onMisfit === undefined || failure.kind === 'tooLarge') throw error;
@@ -347,7 +318,7 @@ export class SchemaValues {
     for (const { positions, texts, tooLong } of batchesOf(messages, part, this.#maxValueBytes)) {
       for (const at of tooLong) reject(at, { kind: 'misfit', why: `it has more than ${this.#maxValueBytes} bytes` });
 
-      const { values, failures } = await this.#parser.run(encodeValues, {
+      const { values, failures, changedKeys } = await this.#parser.run(encodeValues, {
         source,
         message: schema.message,
         framing: schema.framing,
@@ -355,6 +326,7 @@ export class SchemaValues {
         prefix: [...prefix],
         maxBytes: maxBytes - usedBytes,
         continues: onMisfit !== undefined,
+        conversion: { csv, keyField, nullText, timeZone },
       });
       for (const [index, failure] of failures) reject(positions[index]!, failure);
 
@@ -364,7 +336,10 @@ export class SchemaValues {
 
       unpack(values).forEach((encoded, index) => {
         const at = positions[index]!;
-        if (!failures.has(index)) messages[at] = withEncoded(messages[at]!, part, encoded);
+        if (failures.has(index)) return;
+        const message = withEncoded(messages[at]!, part, encoded);
+        const key = part === 'value' && changedKeys.size > 0 ? changedKeys.get(String(message.key)) : undefined;
+        messages[at] = key === undefined ? message : { ...message, key };
       });
     }
 

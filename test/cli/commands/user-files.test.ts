@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import * as fc from 'fast-check';
+import protobuf from 'protobufjs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { clientProperties, loadClientConfig } from '../../../src/cli/commands/client-properties.ts';
 import { type InitState, startBroker } from '../../../src/index.ts';
@@ -139,6 +140,62 @@ test('produce and recordsFile take the output of kcat -J, with its raw bytes', a
       { key: null, value: { base64: 'AP/+' } },
       { key: 'k', value: null },
     ]);
+  }
+});
+
+test.each([
+  ['"timestamp":1000', { timestamp: 1000 }],
+  ['"ts":1000,"timestamp":1000', { timestamp: 1000 }],
+  ['"headers":{"a":["1","2"],"b":"3"}', { headers: { a: ['1', '2'], b: '3' } }],
+  ['"headers":[{"key":"a","value":"1"}]', { headers: { a: '1' } }],
+  ['"ts":1000,"timestamp":2000', 'has a ts and another timestamp'],
+  ['"headers":["a","1","b"]', 'has a header without a value'],
+  ['"headers":"a=1"', 'headers must be'],
+  ['"headers":7', 'headers must be'],
+  ['"payload_error":"no schema"', 'unknown property payload_error'],
+  ['"value":"b"', 'unknown property payload'],
+])('%s beside a payload is used or refused', async (property, expected) => {
+  const { samsa } = await start({ topics: [{ name: 't' }] });
+  const { stderr } = await samsa('produce t --json --allow-expired', `{"payload":"a",${property}}`);
+  const { stdout } = await samsa('consume t -e --json');
+  if (typeof expected === 'string') expect([stderr, stdout]).toEqual([expect.stringContaining(expected), '']);
+  else expect(JSON.parse(stdout)).toMatchObject({ value: 'a', ...expected });
+});
+
+test('produce --csv names what it skips, and a schema needs no field for row numbers', async () => {
+  const { samsa, shown } = await start({ schemas: [PLACES] });
+  const { stderr } = await samsa('produce t --csv --schema orders-value', 'Places\n\n,place\n0,bar\n1,inn\n');
+  expect(stderr).toMatch(/^samsa: skipped line 1 as a title.*\nsamsa: column 1 has no name, and is skipped.*\n$/);
+  expect(await shown('t')).toBe('={"place":"bar"};={"place":"inn"};');
+});
+
+test('what consume prints loads again as the same bytes', async () => {
+  const types = ['timestamp-millis', 'timestamp-micros', 'local-timestamp-millis', 'local-timestamp-nanos'];
+  const times = types.map((logicalType, at) => ({ name: `t${at}`, type: { type: 'long', logicalType } }));
+  const schema = avro({ name: 'day', type: { type: 'int', logicalType: 'date' } }, ...times);
+  const { broker, samsa } = await start({ schemas: [{ subject: 'times', schema }] });
+  // Other producers store times of every size, and in the wrong unit. An Avro long is encoded like a Protobuf sint64.
+  const counts = fc
+    .tuple(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), fc.bigInt(0n, 63n))
+    .map(([all, shift]) => all >> shift);
+  const rows = await fc.sample(fc.tuple(fc.integer(), ...times.map(() => counts)), { numRuns: 200 });
+  const values = rows.map((row) => {
+    const writer = row.reduce((each, count) => each.sint64(String(count)), protobuf.Writer.create());
+    return Buffer.concat([Buffer.of(0, 0, 0, 0, 1), writer.finish()]);
+  });
+  await broker.produce(
+    't',
+    values.map((value) => ({ value })),
+  );
+
+  for (const [topic, output, input] of [
+    ['bare', '', ' --schema times'],
+    ['raw', ' --json', ' --json'],
+    ['decoded', ' --json --decode', ' --json --schema times'],
+  ]) {
+    const { stdout } = await samsa(`consume t -e${output}`);
+    expect((await samsa(`produce ${topic}${input}`, stdout)).stderr).toBe('');
+    expect((await broker.records(topic!)).map(({ value }) => value)).toEqual(values);
   }
 });
 
@@ -289,14 +346,14 @@ describe('CSV as other programs export it', () => {
     for (const [text, message, flags = ''] of [
       [
         'id,due\n1,46085',
-        "line 2: the value cannot be converted: due is a number of unknown unit, such as a spreadsheet's",
+        "line 2: the value does not match version 1 of order: due is a number of unknown unit, such as a spreadsheet's",
       ],
       ['id,due\n1,03/04/2026', 'due may start with the day or the month'],
       ['id;price\n1;1,250', 'price has a comma'],
       ['id,due\n1,2026-03-04 09:00:00', 'due must be a valid date'],
       ['id,at\n1,1772625600', 'at is a number of unknown unit'],
-      ['id,opens\n1,930', 'format the column as hh:mm:ss'],
-      ['id,at\n1,2026-03-04 12:00:00', 'at has no time zone: name one, such as UTC, with --time-zone'],
+      ['id,opens\n1,930', 'write it as hh:mm:ss'],
+      ['id,at\n1,2026-03-04 12:00:00', 'at has no time zone: append one, such as Z, or set --time-zone'],
       ['id,at\n1,2026-10-25 02:30:00', 'occurs twice, because the clocks change: add +02:00 or +01:00', VIENNA],
       ['id,at\n1,2026-03-29 02:30:00', 'does not exist', VIENNA],
       ['id\n1', 'the time zone Mars is unknown', ' --time-zone Mars'],
@@ -343,8 +400,8 @@ describe('CSV as other programs export it', () => {
 
 test('the ID 1001.0 in JSON gives the key 1001 if a schema encodes the value', async () => {
   const { samsa, shown } = await start({ schemas: [{ subject: 'n', schema: avro({ name: 'id', type: 'int' }) }] });
-  await samsa('produce t --schema n --key-field id', '{"id":1001.0}');
-  expect(await shown('t')).toBe('1001={"id":1001};');
+  await samsa('produce t --schema n --key-field id', '{"id":1001.0}\n{"id":"01001"}');
+  expect(await shown('t')).toBe('1001={"id":1001};1001={"id":1001};');
 });
 
 test('--skip-rejected skips and lists the lines that do not fit the schema', async () => {

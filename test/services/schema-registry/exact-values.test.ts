@@ -9,7 +9,7 @@ import { parseAvro } from '../../../src/services/schema-registry/formats/avro/av
 import type { Parse, ParsedSchema } from '../../../src/services/schema-registry/formats/format.ts';
 import { parseJsonSchema } from '../../../src/services/schema-registry/formats/json/json.ts';
 import { parseProtobuf } from '../../../src/services/schema-registry/formats/protobuf/protobuf.ts';
-import { decode, encode } from './codecs.ts';
+import { decode, encode, load } from './codecs.ts';
 
 const parsed = (parse: Parse, text: string) => parse({ text, references: [], isNew: true });
 const avro = (schema: unknown) => parsed(parseAvro, JSON.stringify(schema));
@@ -227,6 +227,9 @@ describe('Avro', () => {
       readonly schema: unknown;
       readonly bytes: fc.Arbitrary<Buffer>;
     }
+    const epochTimes = fc
+      .tuple(fc.bigInt(-(10n ** 9n), 4n * 10n ** 9n), fc.bigInt(0n, 9n))
+      .map(([seconds, digits]) => seconds * 10n ** digits);
     let names = 0;
     const plain = (name: string, bytes: Type['bytes'], schema: unknown = name): fc.Arbitrary<Type> =>
       fc.constant({ name, schema, bytes });
@@ -242,7 +245,7 @@ describe('Avro', () => {
       ...['int', date].map((schema) => plain('int', integers(32).map(long), schema)),
       plain('int', fc.nat(86_399_999).map(long), time),
       ...['long', millis, local, { ...millis, logicalType: 'timestamp-nanos' }].map((schema) =>
-        plain('long', integers(64).map(long), schema),
+        plain('long', fc.oneof(integers(64), epochTimes).map(long), schema),
       ),
       plain(
         'float',
@@ -312,9 +315,19 @@ describe('Avro', () => {
       fc.tuple(fc.constant(schema), fc.array(bytes, { minLength: 5 })),
     );
     const property = fc.property(samples, ([type, values]) => {
-      const schema = avro(record('Root', 'value', type));
-      for (const hex of values.map((each) => each.toString('hex'))) {
-        expect(encoded(schema, shown(schema, hex))).toBe(hex);
+      const schema = avro({
+        type: 'record',
+        name: 'Root',
+        fields: [
+          { name: 'n', type: 'int' },
+          { name: 'value', type },
+        ],
+      });
+      for (const hex of values.map((each) => `00${each.toString('hex')}`)) {
+        const json = shown(schema, hex);
+        expect(encoded(schema, json)).toBe(hex);
+        // The conversion of an edited field leaves the others as they are.
+        expect(load(schema, json.replace('"n":0', '"n":"0"')).toString('hex')).toBe(hex);
       }
     });
     await fc.assert(property, RUNS);
@@ -501,7 +514,10 @@ describe('Protobuf', () => {
     });
     const property = fc.property(messages, fc.option(messages), (message, next) => {
       const hex = `00${Buffer.from(writer.encode(writer.fromObject({ ...message, next })).finish()).toString('hex')}`;
-      expect(encoded(schema, shown(schema, hex))).toBe(hex);
+      const json = shown(schema, hex);
+      expect(encoded(schema, json)).toBe(hex);
+      // The conversion of an edited field leaves the others as they are.
+      expect(load(schema, json.replace(/"f48":(\w+)/, '"f48":"$1"')).toString('hex')).toBe(hex);
     });
     await fc.assert(property, { ...RUNS, numRuns: 100 });
   });

@@ -5,6 +5,8 @@ export interface CsvLayout {
   readonly delimiter: string;
   /** The line of the header row, from 1. The lines above it are ignored. */
   readonly headerLine: number;
+  /** The lines above a header that was detected, without the empty ones. */
+  readonly titleLines: readonly number[];
 }
 
 export interface CsvOptions {
@@ -14,6 +16,8 @@ export interface CsvOptions {
   readonly nullText?: string | undefined;
   /** Whether a schema will give the cells their types. */
   readonly hasSchema?: boolean | undefined;
+  /** Reports what is skipped or named without the user having asked for it. */
+  readonly onNote: (note: string) => void;
 }
 
 export const LINE_BREAKS = ['\r\n', '\n', '\r'];
@@ -25,15 +29,15 @@ const NUMBER = /^\s*[-+]?\d[\d.,]*\s*$/;
 
 interface Candidate extends CsvLayout {
   readonly header: readonly string[];
-  /** The number of rows above the header that are not empty. */
-  readonly titles: number;
+  /** Whether the file is also valid as one column of text, such as lists of tags, with the header on line 1. */
+  readonly mayBeOneColumn: boolean;
   /** The number of rows that have the most common number of cells, from the header on. */
   readonly fitting: number;
 }
 
 /**
- * The header is the first row with more than one filled cell, so a title above it is skipped. The delimiter is the one
- * that gives the most rows the same number of cells. Throws `SyntaxError` if the result would be a guess.
+ * The header is the first row that is no title. The delimiter is the one that gives the most rows the same number of
+ * cells. Throws `SyntaxError` if the result would be a guess.
  */
 export function csvLayout(sample: string, options: CsvOptions): CsvLayout {
   const delimiters = options.delimiter === undefined ? DELIMITERS : [options.delimiter];
@@ -42,7 +46,7 @@ export function csvLayout(sample: string, options: CsvOptions): CsvLayout {
     .sort((a, b) => b.fitting - a.fitting || b.header.length - a.header.length);
   if (best === undefined) {
     // The file has a single column.
-    return { delimiter: delimiters[0]!, headerLine: options.headerLine ?? 1 };
+    return { delimiter: delimiters[0]!, headerLine: options.headerLine ?? 1, titleLines: [] };
   }
 
   if (second?.fitting === best.fitting && second.header.length === best.header.length) {
@@ -50,9 +54,12 @@ export function csvLayout(sample: string, options: CsvOptions): CsvLayout {
     throw new SyntaxError(`the columns may be separated by ${both}: set --delimiter, or csv.delimiter in an init file`);
   }
 
-  const looksLikeData = best.header.some((name) => NUMBER.test(name)) || best.titles > best.fitting;
+  const looksLikeData = best.header.some((name) => NUMBER.test(name)) || best.titleLines.length > best.fitting;
   if (looksLikeData && options.headerLine === undefined) {
     throw new SyntaxError(`line ${best.headerLine} does not look like a header row: add one, or ${HEADER_ADVICE}`);
+  }
+  if (best.mayBeOneColumn && options.delimiter === undefined) {
+    throw new SyntaxError(`line 1 may be a title, or the header of a single column: ${HEADER_ADVICE}`);
   }
   return best;
 }
@@ -82,18 +89,32 @@ function candidateFor(sample: string, delimiter: string, givenLine: number | und
     skip_records_with_error: true,
     to: SAMPLE_ROWS,
   });
-  const at = rows.findIndex((cells) => cells.filter(isFilled).length > 1);
+  const at = rows.findIndex((cells) => !isTitle(cells));
   if (at < 0 || (at > 0 && givenLine !== undefined)) return undefined;
 
-  const header = rows[at]!;
+  let headerLine = givenLine ?? 1;
+  const titleLines: number[] = [];
   const above = rows.slice(0, at);
+  for (const cells of above) {
+    if (cells.some(isFilled)) titleLines.push(headerLine);
+    headerLine += linesOf(cells);
+  }
+
+  // A program that writes a single column puts a cell with a comma in quotes. Spreadsheets pad a title with delimiters.
+  const hasBareTitle = at > 0 && titleLines.length === at && above.every((cells) => cells.length === 1);
   const split = rows.slice(at).filter((cells) => cells.length > 1);
   const byWidth = Map.groupBy(split, (cells) => cells.length);
   return {
     delimiter,
-    headerLine: givenLine ?? above.reduce((line, cells) => line + linesOf(cells), 1),
-    header,
-    titles: above.filter((cells) => cells.some(isFilled)).length,
+    headerLine,
+    titleLines,
+    header: rows[at]!,
+    mayBeOneColumn: hasBareTitle && ';|'.includes(delimiter) && !rows.flat().some((cell) => NUMBER.test(cell)),
     fitting: Math.max(...[...byWidth.values()].map((same) => same.length)),
   };
+}
+
+/** A title fills at most one cell. So does the header `,price`, which pandas writes for an index and one column. */
+function isTitle(cells: readonly string[]): boolean {
+  return cells.filter(isFilled).length <= 1 && !(cells.length > 1 && isFilled(cells.at(-1)!));
 }

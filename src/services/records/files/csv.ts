@@ -31,7 +31,8 @@ export async function* csvRows(
     sample += text;
     if (sample.length < SAMPLE_CHARACTERS && !isLast) return undefined;
 
-    const { delimiter, headerLine } = csvLayout(sample.slice(0, SAMPLE_CHARACTERS), options);
+    const { delimiter, headerLine, titleLines } = csvLayout(sample.slice(0, SAMPLE_CHARACTERS), options);
+    for (const line of titleLines) options.onNote(`skipped line ${line} as a title. If it is none, ${HEADER_ADVICE}`);
     const table = fromLine(sample, headerLine);
     if (table === '' && headerLine > 1) throw new SyntaxError(`there is no header row on line ${headerLine}`);
     reader = new RowReader(delimiter, headerLine, hasPadding(table, delimiter), options);
@@ -56,7 +57,7 @@ interface Header {
   readonly line: number;
   readonly names: readonly string[];
   /** Each name as `,"name":`, or as empty text for a column without one. */
-  readonly properties: readonly string[];
+  readonly properties: string[];
 }
 
 class RowReader {
@@ -64,6 +65,7 @@ class RowReader {
   readonly #options: CsvOptions;
   #line: number;
   #header: Header | undefined;
+  #hasIndex = false;
   /** Which cells of the current row have no quotes. It stays empty if no cell can be null. */
   readonly #isBare: boolean[] = [];
   #rows: NumberedLines = { lines: [], numbers: [] };
@@ -118,9 +120,14 @@ class RowReader {
     const { line, names, properties } = this.#header;
     // Files that were concatenated repeat their header. In a single column, its name is as likely to be a value.
     const isHeader = cells.length >= names.length && cells.every((cell, at) => cell.trim() === (names[at] ?? ''));
-    if (isHeader && names.length > 1) return;
+    if (isHeader && names.length > 1) {
+      this.#options.onNote(`skipped line ${this.#line}, which repeats the header`);
+      return;
+    }
 
-    const unnamed = cells.findIndex((cell, at) => !names[at] && isFilled(cell));
+    // An empty column is skipped, so the first value shows that this one is an index.
+    if (names[0] === '' && !this.#hasIndex && isFilled(cells[0]!)) this.#addIndex(cells[0]!, this.#header);
+    const unnamed = cells.findIndex((cell, at) => at > 0 && !names[at] && isFilled(cell));
     if (unnamed >= 0 || cells.length < names.length) {
       const problem =
         unnamed >= 0
@@ -138,6 +145,16 @@ class RowReader {
     }
     this.#rows.lines.push(Buffer.from(`{${json.slice(1)}}`));
     this.#rows.numbers.push(this.#line);
+  }
+
+  /** pandas and R write their index in a first column without a name. A schema has no field for mere row numbers. */
+  #addIndex(first: string, { names, properties }: Header): void {
+    this.#hasIndex = true;
+    const isLeftOut = this.#options.hasSchema === true && /^\d+$/.test(first);
+    const name = names.includes('index') ? 'level_0' : 'index';
+    if (!isLeftOut) properties[0] = `,"${name}":`;
+    const action = isLeftOut ? 'skipped as row numbers' : `loaded as "${name}"`;
+    this.#options.onNote(`column 1 has no name, and is ${action}. To change that, name it in the header`);
   }
 
   #isNull(cell: string, column: string): boolean {

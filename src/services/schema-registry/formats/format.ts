@@ -49,20 +49,19 @@ export interface TimeType {
   readonly name: 'date' | 'time' | 'timestamp' | 'local-timestamp';
   /** The number of digits after the point of the seconds. */
   readonly digits: number;
+  /** Whether the encoder takes only ISO 8601 text. */
+  readonly isText?: boolean;
 }
 
-/** What a CSV cell can be converted to. */
-export interface CellType {
-  /** The types of JSON Schema, such as `integer` and `null`, and `bytes`. */
+/** What a JSON value or a CSV cell can be converted to. */
+export interface ValueType {
+  /** The alternatives, such as JSON Schema's `integer` and `null`, or `bytes` and `decimal`. Empty if any value fits. */
   readonly kinds: readonly string[];
   readonly time?: TimeType | undefined;
-}
-
-export interface RowType {
-  /** The top-level fields. A Protobuf field has two names. */
-  readonly fields: readonly { readonly names: readonly string[]; readonly type: CellType }[];
-  /** For a single cell that serves as a key. */
-  readonly whole: CellType;
+  /** The names of the declared properties. */
+  readonly names: readonly string[];
+  /** Returns the type of a property, or for the empty name that of a list's items. */
+  child(name: string): ValueType;
 }
 
 export interface ParsedSchema {
@@ -80,7 +79,7 @@ export interface ParsedSchema {
   /** Returns the names of the fields of the top-level Avro record, JSON object or Protobuf messages. */
   fieldNames(): readonly string[];
   /** @param message the Protobuf message type; default: the first in the schema */
-  rowType(message?: string): RowType;
+  valueType(message?: string): ValueType;
   /**
    * Returns the reasons why this schema cannot read data written with `writer`, or an empty list if it can read all
    * such data. Both schemas must have the same format.

@@ -2,7 +2,7 @@ import { javaDouble } from '../../../../common/config/value.ts';
 import { invalidSchema } from '../../errors.ts';
 import type { PlainUse } from '../../wire.ts';
 import type { Output } from '../bytes/output.ts';
-import type { CellType, Decode, Encode, Frame, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
+import type { Decode, Encode, Frame, Incompatibility, ParsedSchema, Source, ValueType } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { avroProblems } from './compatibility.ts';
 import { avroDecoder } from './decode.ts';
@@ -10,7 +10,7 @@ import { avroEncoder } from './encode.ts';
 import { isUuid, timeTypeOf } from './logical.ts';
 import { type Plan, planOf } from './plan.ts';
 import { singleObjectFrame } from './single-object.ts';
-import { type AvroType, type Field, type NamedType, TypeReader } from './types.ts';
+import { type AvroType, branchName, type Field, type NamedType, TypeReader } from './types.ts';
 
 export function parseAvro({ text, references, isNew, tolerated }: Source): ParsedSchema {
   const reader = new TypeReader();
@@ -73,12 +73,8 @@ class AvroSchema implements ParsedSchema {
     return this.#type.kind === 'record' ? [...this.#type.fields.keys()] : [];
   }
 
-  rowType(): RowType {
-    const fields = this.#type.kind === 'record' ? [...this.#type.fields.values()] : [];
-    return {
-      fields: fields.map(({ name, type }) => ({ names: [name], type: cellType(type) })),
-      whole: cellType(this.#type),
-    };
+  valueType(): ValueType {
+    return valueType([this.#type]);
   }
 
   problemsReading(writer: ParsedSchema): Incompatibility[] {
@@ -102,7 +98,7 @@ class AvroSchema implements ParsedSchema {
   }
 }
 
-const CELL_KINDS: Partial<Record<AvroType['kind'], string>> = {
+const KINDS: Partial<Record<AvroType['kind'], string>> = {
   int: 'integer',
   long: 'integer',
   float: 'number',
@@ -110,15 +106,26 @@ const CELL_KINDS: Partial<Record<AvroType['kind'], string>> = {
   fixed: 'bytes',
 };
 
-function cellType(type: AvroType): CellType {
-  const branches = type.kind === 'union' ? type.branches : [type];
-  const kindOf = (branch: AvroType): string => {
-    const kind = CELL_KINDS[branch.kind] ?? branch.kind;
-    // Digits are a number even for an invalid decimal, which would otherwise read them as base64.
-    if (kind === 'bytes' && /^(?:big-)?decimal$/.test(String(branch.json.get('logicalType')))) return 'number';
-    return isUuid(branch) ? 'uuid' : kind;
+function valueType(types: readonly AvroType[]): ValueType {
+  const branches = [...new Set(types.flatMap((type) => (type.kind === 'union' ? type.branches : type)))];
+  const childrenOf = (branch: AvroType, name: string): AvroType | AvroType[] => {
+    if (branches.length > 1 && branchName(branch) === name) return branch;
+    if (branch.kind === 'record') return branch.fields.get(name)?.type ?? [];
+    return 'items' in branch ? branch.items : [];
   };
-  return { kinds: branches.map(kindOf), time: branches.map(timeTypeOf).find((time) => time !== undefined) };
+  return {
+    kinds: branches.map(kindOf),
+    time: branches.map(timeTypeOf).find((time) => time !== undefined),
+    names: branches.flatMap((branch) => (branch.kind === 'record' ? [...branch.fields.keys()] : [])),
+    child: (name) => valueType(branches.flatMap((branch) => childrenOf(branch, name))),
+  };
+}
+
+function kindOf(type: AvroType): string {
+  const kind = KINDS[type.kind] ?? type.kind;
+  // Digits are a number even for an invalid decimal, which would otherwise read them as base64.
+  if (kind === 'bytes' && /^(?:big-)?decimal$/.test(String(type.json.get('logicalType')))) return 'decimal';
+  return timeTypeOf(type)?.name ?? (isUuid(type) ? 'uuid' : kind);
 }
 
 const OF_TYPES = ['type', 'name', 'namespace', 'doc', 'fields', 'items', 'values', 'size', 'symbols', 'aliases'];

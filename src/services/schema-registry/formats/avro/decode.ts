@@ -8,6 +8,7 @@ import { JsonIndex } from '../bytes/json-index.ts';
 import { endMap, writeFloat, writeInteger, writeQuoted, writeString } from '../bytes/json-output.ts';
 import { Output } from '../bytes/output.ts';
 import { checkDepth, type Decode } from '../format.ts';
+import { isPlausible, withUnit } from '../times.ts';
 import { Encoder } from './encode.ts';
 import { decimalText, writeDay, writeTimestamp } from './logical.ts';
 import type { Plan } from './plan.ts';
@@ -175,7 +176,8 @@ class Decoder {
     if (kind === 'int' && number !== (number | 0)) throw invalidValue('an int is too large');
     if (time?.name === 'date' && writeDay(output, number)) return;
     if (time?.name === 'timestamp' && writeTimestamp(output, value, time.digits)) return;
-    if (Number.isSafeInteger(number)) writeInteger(output, number);
+    if (time !== undefined && !isPlausible(number, time)) writeQuoted(output, withUnit(value, time));
+    else if (Number.isSafeInteger(number)) writeInteger(output, number);
     else writeQuoted(output, String(value));
   }
 

@@ -10,6 +10,7 @@ import { firstRepeat } from '../bytes/repeats.ts';
 import { checkDepth, type Encode } from '../format.ts';
 import { printJson } from '../json-tree.ts';
 import { exactInteger, type FloatKind, floatAdvice, isNonFinite, WELL_FORMED } from '../scalars.ts';
+import { isPlausible } from '../times.ts';
 import {
   decimalOf,
   holdsBigDecimal,
@@ -275,8 +276,10 @@ export class Encoder {
       // A string is treated as an integer only if it has 16 to 19 digits, so that a shorter numeric string selects the
       // string branch of a union.
       const text = json.text(node);
-      integer = /^-?[1-9]\d{15,18}$/.test(text) ? BigInt(text) : time && timeOf(time, text);
+      if (/^-?[1-9]\d{15,18}$/.test(text)) integer = BigInt(text);
     }
+    if (time !== undefined && integer === undefined) integer = timeOf(time, json.text(node));
+    else if (time !== undefined && !this.#isDefault && !isPlausible(Number(integer), time)) integer = undefined;
     if (integer !== undefined && !isInRange(time, integer)) integer = undefined;
 
     if (typeof integer === 'number' && (bits === 64 || integer === (integer | 0))) return this.#long(integer);

@@ -6,6 +6,7 @@ import type { Output } from '../bytes/output.ts';
 import type { TimeType } from '../format.ts';
 import { numberOf } from '../json-tree.ts';
 import { exactInteger, POWERS_OF_TEN } from '../scalars.ts';
+import { withoutUnit } from '../times.ts';
 import type { AvroType } from './types.ts';
 
 const DAY_S = 86_400;
@@ -95,11 +96,12 @@ function hasFourDigitYear(seconds: number): boolean {
   return seconds >= -62_167_219_200 && seconds < 253_402_300_800;
 }
 
-/** Parses ISO 8601 text. Returns undefined if it is invalid, or more precise than the type allows. */
-export function timeOf({ name, digits }: TimeType, text: string): number | bigint | undefined {
-  if (name === 'date') return parseDate(text);
+/** Parses ISO 8601 text, or a count with its unit. Returns undefined if it is invalid, or too precise for the type. */
+export function timeOf(time: TimeType, text: string): number | bigint | undefined {
+  const { name, digits } = time;
+  if (name === 'date') return parseDate(text) ?? withoutUnit(text, time);
   const instant = parseInstant(name === 'timestamp' ? text : name === 'time' ? `1970-01-01T${text}Z` : `${text}Z`);
-  if (instant === undefined) return undefined;
+  if (instant === undefined) return withoutUnit(text, time);
 
   const unit = POWERS_OF_TEN[digits]!;
   const fraction = instant.nanos / POWERS_OF_TEN[9 - digits]!;

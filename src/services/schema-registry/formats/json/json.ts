@@ -3,7 +3,7 @@ import { invalidValue, messageOf } from '../../errors.ts';
 import { sortedJson } from '../../store/records.ts';
 import { JsonIndex } from '../bytes/json-index.ts';
 import type { Output } from '../bytes/output.ts';
-import type { CellType, Decode, Encode, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
+import type { Decode, Encode, Incompatibility, ParsedSchema, Source, ValueType } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { exactText, isMultipleOf } from '../scalars.ts';
 import { jsonProblems } from './compatibility.ts';
@@ -44,21 +44,19 @@ class JsonSchema implements ParsedSchema {
     return properties instanceof Map ? [...properties.keys()] : [];
   }
 
-  rowType(): RowType {
-    const properties = this.#alternatives([this.#root]).flatMap((schema) => {
-      const declared = schema.get('properties');
-      return declared instanceof Map ? [...declared] : [];
-    });
-    const fields = [...Map.groupBy(properties, ([name]) => name)].map(([name, all]) => ({
-      names: [name],
-      type: this.#cellType(all.map(([, schema]) => schema)),
-    }));
-    return { fields, whole: this.#cellType([this.#root]) };
+  valueType(): ValueType {
+    return this.#typeOf([this.#root]);
   }
 
-  #cellType(schemas: readonly JsonTree[]): CellType {
-    const types = this.#alternatives(schemas).flatMap((each) => each.get('type') ?? []);
-    return { kinds: types.length === 0 ? ['string'] : types.map(String) };
+  #typeOf(schemas: readonly (JsonTree | undefined)[]): ValueType {
+    const all = this.#alternatives(schemas);
+    const declared = all.map((each) => each.get('properties')).filter((each) => each instanceof Map);
+    return {
+      kinds: all.flatMap((each) => each.get('type') ?? []).map(String),
+      names: declared.flatMap((each) => [...each.keys()]),
+      child: (name) =>
+        this.#typeOf(name === '' ? all.map((each) => each.get('items')) : declared.map((each) => each.get(name))),
+    };
   }
 
   /** Returns the schemas, and those that they refer to or combine. */

@@ -4,7 +4,7 @@ import { invalidValue } from '../../errors.ts';
 import type { PlainUse } from '../../wire.ts';
 import { indexing } from '../bytes/json-index.ts';
 import type { Output } from '../bytes/output.ts';
-import type { Decode, Encode, Frame, Incompatibility, ParsedSchema, RowType, Source } from '../format.ts';
+import type { Decode, Encode, Frame, Incompatibility, ParsedSchema, Source, ValueType } from '../format.ts';
 import { protobufProblems } from './compatibility.ts';
 import { Decoder } from './decode.ts';
 import { camelCase, type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
@@ -15,9 +15,9 @@ import { OptionCodec } from './options.ts';
 import { parseFile } from './parse.ts';
 import { type MessagePlan, planOf } from './plan.ts';
 import { printFile } from './print.ts';
-import { rowTypeOf } from './row-type.ts';
 import { decodeDescriptor, encodeDescriptor, identityOf } from './serialized.ts';
 import { BUILT_IN_OPTIONS } from './standard-imports.ts';
+import { messageType } from './value-type.ts';
 import { aimed, type Span } from './wire-fields.ts';
 
 /** The parsed and linked form of `BUILT_IN_OPTIONS`. It is created on first use and never modified. */
@@ -173,8 +173,8 @@ class ProtobufSchema implements ParsedSchema {
     return [first];
   }
 
-  rowType(message?: string): RowType {
-    return rowTypeOf(this.#message(message).plan);
+  valueType(message?: string): ValueType {
+    return messageType(this.#message(message).plan);
   }
 
   encoder(output: Output, message?: string, isPlain = false): Encode {
