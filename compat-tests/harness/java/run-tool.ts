@@ -3,6 +3,8 @@ import { spawn } from 'node:child_process';
 import { kafkaJars, quickJvm } from './jvm.ts';
 
 const limitMs = 90_000;
+/** A performance tool writes up to a gigabyte, which takes minutes if the broker flushes each batch. */
+const performanceLimitMs = 900_000;
 
 export const tool = {
   topics: 'org.apache.kafka.tools.TopicCommand',
@@ -33,14 +35,15 @@ export function runTool(
 ): Promise<string> {
   return new Promise((resolve, reject) => {
     // Only the performance tools run with full JIT compilation.
-    const options = /Performance$/.test(mainClass) ? ['-Xmx512m'] : quickJvm;
+    const isPerformance = /Performance$/.test(mainClass);
+    const options = isPerformance ? ['-Xmx512m'] : quickJvm;
     const child = spawn('java', [...options, '-cp', classPath, mainClass, ...args], {
       stdio: ['pipe', 'pipe', 'pipe'],
     });
     let out = '';
     let errors = '';
     let satisfied = false;
-    const late = setTimeout(() => child.kill('SIGKILL'), limitMs);
+    const late = setTimeout(() => child.kill('SIGKILL'), isPerformance ? performanceLimitMs : limitMs);
     child.stdout.on('data', (chunk) => {
       out += chunk;
       if (until === undefined || satisfied || !until(out)) return;
