@@ -111,6 +111,8 @@ export class ConnectedConsumers {
   readonly #clock: Clock;
   readonly #connections = new Map<object, Connection>();
   readonly #groups = new Map<string, Members>();
+  /** The latest response to each kafkajs member that the last reset has evicted, by its old ID. */
+  readonly #rejoins = new Map<string, Promise<object | null>>();
   #reset: RunningReset | undefined;
   #changed = new Signal();
   #isClosed = false;
@@ -128,6 +130,7 @@ export class ConnectedConsumers {
     const startedAtMs = this.#clock.monotonic();
     const reset: RunningReset = { startedAtMs, done: new Signal(), interrupted: new Set(), rewinding: new Set() };
     this.#reset = reset;
+    this.#rejoins.clear();
     try {
       this.#endFetches(startedAtMs);
       await this.#waitUntil(() => this.#evictionDeadlineMs(reset));
@@ -267,6 +270,9 @@ export class ConnectedConsumers {
       if (!isRefused || !members.dueAtMs.delete(memberIds[0]!)) return;
       members.dueAtMs.set('', this.#clock.monotonic() + REACTION_TIMEOUT_MS);
     });
+    if (observed.is(JOIN_GROUP) && observed.request.protocols.every(({ name }) => KAFKAJS_ASSIGNORS.includes(name))) {
+      this.#joinAsNewMember(memberIds[0]!, around);
+    }
     if (reset === undefined) return void track();
     if (wasKnown) {
       members.evicted++;
@@ -279,12 +285,28 @@ export class ConnectedConsumers {
     if (!members.isShareGroup) evict();
     members.joining++;
     members.hasOldTopicIds = isStreamsGroup;
-    // kafkajs backs off for 300 ms after UNKNOWN_MEMBER_ID. It drops its positions at every join, so it loses nothing by
-    // joining as a new member. Other clients need that error to drop theirs.
-    if (observed.is(JOIN_GROUP) && observed.request.protocols.every(({ name }) => KAFKAJS_ASSIGNORS.includes(name))) {
-      around((join, handle) => handle({ ...join, memberId: '' }));
-    }
     return reset.done.raised.then(track).then(evict);
+  }
+
+  /**
+   * kafkajs backs off for 300 ms after UNKNOWN_MEMBER_ID. It drops its positions at every join, so it loses nothing by
+   * joining as a new member. Other clients need that error to drop theirs.
+   *
+   * In a cluster, it sends one join for each broker that fails a fetch. They must all get the same new ID, or the IDs
+   * that it forgets would keep their partitions until their sessions expire.
+   */
+  #joinAsNewMember(oldId: string, around: InterceptedRequest['around']): void {
+    if (oldId === '' || (this.#reset === undefined && !this.#rejoins.has(oldId))) return;
+
+    around((join, handle) => {
+      const joinAnew = () => handle({ ...join, memberId: '' });
+      const rejoin = Promise.resolve(this.#rejoins.get(oldId)).then(
+        (earlier) => (Object(earlier).errorCode === ErrorCode.MEMBER_ID_REQUIRED ? earlier! : joinAnew()),
+        joinAnew,
+      );
+      this.#rejoins.set(oldId, rejoin);
+      return rejoin;
+    });
   }
 
   #evictionDeadlineMs({ startedAtMs }: RunningReset): number {

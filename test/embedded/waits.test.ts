@@ -1,11 +1,12 @@
 /** A test waits for no timer that the broker can end. Here those timers never fire, so a wait is a hang. */
 import kafkajs from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
+import { DESCRIBE_GROUPS } from '../../protocol/schema/15-describe-groups.ts';
 import { API_VERSIONS } from '../../protocol/schema/18-api-versions.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { launchCluster } from '../../src/embedded/cluster/launch-cluster.ts';
 import { launchBroker } from '../../src/embedded/launch-broker.ts';
-import type { EmbeddedBroker, EmbeddedCluster } from '../../src/index.ts';
+import type { ClusterBroker, EmbeddedBroker, EmbeddedCluster } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
 import { StoppedClock } from '../support/clocks.ts';
 import { RawClient } from '../support/raw-client.ts';
@@ -50,6 +51,25 @@ test.each([
     expect(received).toEqual(orders);
     // kafkajs sleeps after this error.
     expect(broker.trace({ api: 'JoinGroup' }).map(({ error }) => error)).not.toContain('UNKNOWN_MEMBER_ID');
+  }
+});
+
+test('kafkajs is one member after a reset of a cluster, although each broker makes it rejoin', async () => {
+  await using cluster = await launchCluster({ topics: { orders: 3 } });
+  await using application = await consuming(cluster);
+  const { received } = application;
+
+  for (const test of ['a', 'b', 'c']) {
+    await cluster.reset();
+    received.length = 0;
+    const orders = [0, 1, 2].map((partition) => ({ partition, value: test + partition }));
+    await cluster.produce('orders', orders);
+    await cluster.waitFor(() => new Set(received).size >= orders.length, POLL_TIMEOUT_MS);
+
+    const describe = ({ client }: ClusterBroker) => client.request(DESCRIBE_GROUPS, 5, { groups: [groupId] });
+    const responses = await Promise.all(cluster.brokers.map(describe));
+    expect(responses.flatMap(({ groups }) => groups[0]!.members)).toHaveLength(1);
+    expect(received.toSorted()).toEqual(orders.map(({ value }) => value));
   }
 });
 
