@@ -1,4 +1,5 @@
 /** Serves a `Change` over HTTP, with the `preview` and `plan` parameters (ADR 0063). */
+
 import { createHash } from 'node:crypto';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -8,30 +9,16 @@ import { principalName } from '../../common/security/principal.ts';
 import type { FromSchema } from '../records/json/from-schema.ts';
 import type { HttpContext } from './context.ts';
 import { confirmationQuery, previewed as planOnly } from './open-api/plans.ts';
-import { documented } from './open-api/schemas.ts';
 import { ProblemError, problem } from './problem.ts';
+import { type Request, type RouteSchema, route } from './route.ts';
 import { abortSignalOf } from './server/lifecycle.ts';
 
 const MAX_REMEMBERED = 100;
 /** Each preview's plan ID starts with a random token, because an operator can make the same change twice on purpose. */
 const TOKEN = /^[0-9a-f]{16}\./;
 
-type Request<Params, Query, Body> = FastifyRequest<{
-  Params: FromSchema<Params>;
-  Querystring: FromSchema<Query>;
-  Body: FromSchema<Body>;
-}>;
-
-interface ChangeRoute<Params, Query, Body, Details, Result> {
-  readonly operationId: string;
-  readonly summary: string;
-  readonly description?: string;
-  readonly params?: Params;
-  /** Has `preview` and `plan` if there is no body. Default: only those. */
-  readonly querystring?: Query;
-  readonly body?: Body;
-  /** Status 200 defaults to the plan of a preview. */
-  readonly response: object;
+/** Without a body, the query has `preview` and `plan`, and by default only those. Status 200 defaults to a preview's plan. */
+interface ChangeRoute<Params, Query, Body, Details, Result> extends RouteSchema<Params, Query, Body> {
   /** Whether a preview needs Describe on the cluster, and the change Alter. Kafka's requests are authorized too. */
   readonly isOfCluster?: boolean;
   /** A change with a title is of the cluster too. It runs in the background, and the status is 202. */
@@ -53,12 +40,20 @@ export function changeRoute<Params, Query, Body, Details, Result>(
   app: FastifyInstance,
   context: HttpContext,
   methodAndUrl: `${'POST' | 'PUT' | 'PATCH' | 'DELETE'} /${string}`,
-  route: ChangeRoute<Params, Query, Body, Details, Result>,
+  definition: ChangeRoute<Params, Query, Body, Details, Result>,
 ): void {
-  const { isOfCluster, title: titleOf, prepare, previewed, applied = (result) => result, response, ...schema } = route;
+  const {
+    isOfCluster,
+    title: titleOf,
+    prepare,
+    previewed,
+    applied = (result) => result,
+    response,
+    ...schema
+  } = definition;
   const hasBody = schema.body !== undefined;
 
-  const handler = async (untyped: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
+  const handle = async (untyped: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
     const request = untyped as Request<Params, Query, Body>;
     const { preview: isPreview, plan: id } = (hasBody ? untyped.body : untyped.query) as FromSchema<
       typeof confirmationQuery
@@ -89,9 +84,8 @@ export function changeRoute<Params, Query, Body, Details, Result>(
     return reply.status(title !== undefined ? 202 : body === undefined ? 204 : 200).send(body);
   };
 
-  const [method = '', url = ''] = methodAndUrl.split(' ');
   const query = hasBody ? {} : { querystring: confirmationQuery };
-  app.route({ method, url, handler, ...documented({ ...query, ...schema, response: { 200: planOnly, ...response } }) });
+  route(app, methodAndUrl, { ...query, ...schema, response: { 200: planOnly, ...response }, handle });
 }
 
 function requireSame(id: string, plan: Plan): void {

@@ -5,7 +5,6 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { prepareDeadLetters, prepareQueueSettings } from '../../../admin/changes/groups.ts';
 import { deadLetterPage } from '../../../client/share/dead-letters.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
-import type { FromSchema } from '../../records/json/from-schema.ts';
 import { listAsJson } from '../../records/json/sliced-json.ts';
 import { converted, messageText } from '../../records/messages/message-texts.ts';
 import { changeRoute } from '../change-route.ts';
@@ -20,7 +19,7 @@ import {
   queueSettings,
   resolvedCount,
 } from '../open-api/queues.ts';
-import { documented } from '../open-api/schemas.ts';
+import { route } from '../route.ts';
 import { workerRoutes } from './worker-routes.ts';
 
 /**
@@ -29,34 +28,18 @@ import { workerRoutes } from './worker-routes.ts';
  */
 const DEAD_LETTER_BYTES = 16 * 1024 * 1024;
 
-interface QueueRoute {
-  Params: FromSchema<typeof queueParams>;
-}
-
 export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
   workerRoutes(app, context);
-  describeQueueRoute(app, context);
-  configureQueueRoute(app, context);
-  listDeadLettersRoute(app, context);
-  resolveDeadLettersRoutes(app, context);
-}
 
-function describeQueueRoute(app: FastifyInstance, context: HttpContext): void {
-  app.get<QueueRoute>(
-    '/queues/:queue',
-    documented({
-      operationId: 'describeQueue',
-      summary: 'Describe the waiting, in-flight and failing messages of a queue',
-      description: '`/groups` lists queues, with the type `share`, and resets or deletes them.',
-      params: queueParams,
-      response: { 200: { description: 'The queue', ...queueDetails } },
-    }),
-    (request): Promise<FromSchema<typeof queueDetails>> =>
-      describeQueue(context.clientOf(request).cluster, request.params.queue),
-  );
-}
+  route(app, 'GET /queues/:queue', {
+    operationId: 'describeQueue',
+    summary: 'Describe the waiting, in-flight and failing messages of a queue',
+    description: '`/groups` lists queues, with the type `share`, and resets or deletes them.',
+    params: queueParams,
+    response: { 200: { description: 'The queue', ...queueDetails } },
+    handle: async (request) => describeQueue(context.clientOf(request).cluster, request.params.queue),
+  });
 
-function configureQueueRoute(app: FastifyInstance, context: HttpContext): void {
   changeRoute(app, context, 'POST /queues/:queue/settings', {
     operationId: 'configureQueue',
     summary: 'Change the settings of a queue, even if the queue does not exist yet',
@@ -67,19 +50,19 @@ function configureQueueRoute(app: FastifyInstance, context: HttpContext): void {
     prepare: (cluster, { params, body: { preview: _, plan: __, ...settings } }) =>
       prepareQueueSettings(cluster, params.queue, settings),
   });
+
+  listDeadLettersRoute(app, context);
+  resolveDeadLettersRoutes(app, context);
 }
 
 function listDeadLettersRoute(app: FastifyInstance, context: HttpContext): void {
-  app.get<QueueRoute & { Querystring: FromSchema<typeof deadLetterQuery> }>(
-    '/queues/:queue/dead-letters',
-    documented({
-      operationId: 'listDeadLetters',
-      summary: 'List the dead letters that have not been retried or discarded',
-      params: queueParams,
-      querystring: deadLetterQuery,
-      response: { 200: { description: 'The original messages, oldest first in each partition', ...deadLetterList } },
-    }),
-    async (request, reply) => {
+  route(app, 'GET /queues/:queue/dead-letters', {
+    operationId: 'listDeadLetters',
+    summary: 'List the dead letters that have not been retried or discarded',
+    params: queueParams,
+    querystring: deadLetterQuery,
+    response: { 200: { description: 'The original messages, oldest first in each partition', ...deadLetterList } },
+    async handle(request, reply) {
       const reservedBytes = reserveMemory(request, context);
       const { format, ...options } = request.query;
       const executor = context.executorOf(request);
@@ -100,7 +83,7 @@ function listDeadLettersRoute(app: FastifyInstance, context: HttpContext): void 
       );
       return reply.type('application/json; charset=utf-8').send(body);
     },
-  );
+  });
 }
 
 function resolveDeadLettersRoutes(app: FastifyInstance, context: HttpContext): void {

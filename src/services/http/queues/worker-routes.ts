@@ -1,4 +1,5 @@
 /** Routes for queue workers: receive, acknowledge and extend. */
+
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { requestError, throwIfFailed } from '../../../client/errors.ts';
@@ -19,7 +20,7 @@ import {
   receiveQuery,
   workerQuery,
 } from '../open-api/queues.ts';
-import { documented, failures } from '../open-api/schemas.ts';
+import { route } from '../route.ts';
 import { addressOf } from '../server/authentication.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
 import { endWith } from '../websocket/frames.ts';
@@ -39,8 +40,7 @@ const receiptResponses = {
     description: 'One result per receipt. If every receipt fails, an error is returned instead',
     ...receiptResults,
   },
-  ...failures,
-};
+} as const;
 
 export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
   const consumers = new SharedConsumers(context.clock);
@@ -49,8 +49,34 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
   context.onStop(() => consumers.closeAll());
 
   receiveRoute(app, context, consumers, receipts);
-  acknowledgeRoute(app, context, receipts);
-  extendRoute(app, context, receipts);
+
+  route(app, 'POST /queues/:queue/acknowledge', {
+    operationId: 'acknowledge',
+    summary: 'Accept, release or reject received messages',
+    description:
+      'Responds once the outcome is persisted. 409 means that the lock was lost or the receipt was already used.',
+    params: queueParams,
+    body: acknowledgement,
+    response: receiptResponses,
+    async handle(request) {
+      const { outcome = 'accept', error } = request.body;
+      return forEachLock(request, context, receipts, (lock) =>
+        lock.settle(outcome, { error, delayMs: request.body.delayMs }).then(() => ({})),
+      );
+    },
+  });
+
+  route(app, 'POST /queues/:queue/extend', {
+    operationId: 'extend',
+    summary: 'Extend the locks on received messages',
+    description: "Each lock is renewed for the queue's `lockMs`, starting now.",
+    params: queueParams,
+    body: extension,
+    response: receiptResponses,
+    handle: async (request) =>
+      forEachLock(request, context, receipts, (lock) => lock.renew().then(() => ({ lockMs: lock.leftMs }))),
+  });
+
   webSocketRoute(app, context, consumers);
 }
 
@@ -62,19 +88,16 @@ function receiveRoute(
 ): void {
   const { config, timeBudget, stopping } = context;
 
-  app.post<QueueRoute & { Querystring: FromSchema<ReturnType<typeof receiveQuery>> }>(
-    '/queues/:queue/receive',
-    documented({
-      operationId: 'receive',
-      summary: 'Receive messages from a queue',
-      description:
-        'Each message is locked for `lockMs`. Before the lock expires, acknowledge or extend it by sending its receipt to the same broker. ' +
-        'A queue that does not exist is created and starts at the oldest message.',
-      params: queueParams,
-      querystring: receiveQuery(config.httpConsumeMaxRecords, config.httpConsumeMaxWaitMs),
-      response: { 200: { description: 'The messages; empty if the wait timed out', ...received } },
-    }),
-    async (request, reply) => {
+  route(app, 'POST /queues/:queue/receive', {
+    operationId: 'receive',
+    summary: 'Receive messages from a queue',
+    description:
+      'Each message is locked for `lockMs`. Before the lock expires, acknowledge or extend it by sending its receipt to the same broker. ' +
+      'A queue that does not exist is created and starts at the oldest message.',
+    params: queueParams,
+    querystring: receiveQuery(config.httpConsumeMaxRecords, config.httpConsumeMaxWaitMs),
+    response: { 200: { description: 'The messages; empty if the wait timed out', ...received } },
+    async handle(request, reply) {
       const { topic, max, wait: waitMs, format } = request.query;
       const client = context.clientOf(request);
       const executor = context.executorOf(request);
@@ -104,47 +127,7 @@ function receiveRoute(
       );
       return reply.type('application/json; charset=utf-8').send(body);
     },
-  );
-}
-
-function acknowledgeRoute(app: FastifyInstance, context: HttpContext, receipts: Receipts): void {
-  app.post<QueueRoute & { Body: FromSchema<typeof acknowledgement> }>(
-    '/queues/:queue/acknowledge',
-    {
-      schema: {
-        operationId: 'acknowledge',
-        summary: 'Accept, release or reject received messages',
-        description:
-          'Responds once the outcome is persisted. 409 means that the lock was lost or the receipt was already used.',
-        params: queueParams,
-        body: acknowledgement,
-        response: receiptResponses,
-      },
-    },
-    (request) => {
-      const { outcome = 'accept', error } = request.body;
-      return forEachLock(request, context, receipts, (lock) =>
-        lock.settle(outcome, { error, delayMs: request.body.delayMs }).then(() => ({})),
-      );
-    },
-  );
-}
-
-function extendRoute(app: FastifyInstance, context: HttpContext, receipts: Receipts): void {
-  app.post<QueueRoute & { Body: FromSchema<typeof extension> }>(
-    '/queues/:queue/extend',
-    {
-      schema: {
-        operationId: 'extend',
-        summary: 'Extend the locks on received messages',
-        description: "Each lock is renewed for the queue's `lockMs`, starting now.",
-        params: queueParams,
-        body: extension,
-        response: receiptResponses,
-      },
-    },
-    (request) => forEachLock(request, context, receipts, (lock) => lock.renew().then(() => ({ lockMs: lock.leftMs }))),
-  );
+  });
 }
 
 function webSocketRoute(app: FastifyInstance, context: HttpContext, consumers: SharedConsumers): void {

@@ -8,11 +8,10 @@ import { describeLogDirs, isNearlyFull, type LogDir } from '../../../client/reso
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { SECURITY_PROTOCOLS } from '../../../common/config/listeners.ts';
 import { hostAndPort, urlOf } from '../../../common/net/address.ts';
-import type { FromSchema } from '../../records/json/from-schema.ts';
 import type { HttpContext } from '../context.ts';
 import type { History } from '../observability/history.ts';
 import { broker as brokerSchema, history as historySchema } from '../open-api/broker.ts';
-import { documented } from '../open-api/schemas.ts';
+import { route } from '../route.ts';
 
 export interface BrokerRouteOptions {
   readonly broker: Pick<BrokerFacade, 'advertisedListeners' | 'clusterId' | 'levelsOfRelease'>;
@@ -26,15 +25,12 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
   const { broker, history, startedMs, httpListeners } = options;
   const { nodeId, roles } = context.config;
 
-  app.get(
-    '/broker',
-    documented({
-      operationId: 'describeBroker',
-      summary: 'Describe this broker, including its addresses and disks',
-      description: 'Needs DESCRIBE on the cluster if ACLs are enforced.',
-      response: { 200: { description: 'The broker that handled the request', ...brokerSchema } },
-    }),
-    async (request): Promise<FromSchema<typeof brokerSchema>> => {
+  route(app, 'GET /broker', {
+    operationId: 'describeBroker',
+    summary: 'Describe this broker, including its addresses and disks',
+    description: 'Needs DESCRIBE on the cluster if ACLs are enforced.',
+    response: { 200: { description: 'The broker that handled the request', ...brokerSchema } },
+    async handle(request) {
       context.checkClusterAccess(request, 'DESCRIBE');
       // This describes the local broker's log directories, because `any()` tries the local broker first.
       const logDirs = await describeLogDirs(await context.clientOf(request).cluster.any());
@@ -53,23 +49,20 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
         logDirs: logDirs.map(logDirOf),
       };
     },
-  );
+  });
 
-  app.get(
-    '/broker/history',
-    documented({
-      operationId: 'brokerHistory',
-      summary: 'The activity of this broker over the last hour',
-      description:
-        'Columns of equal length with an entry for each interval, the oldest first. Needs DESCRIBE on the cluster if ACLs ' +
-        'are enforced.',
-      response: { 200: { description: 'Empty until the first interval after startup has elapsed', ...historySchema } },
-    }),
-    async (request): Promise<FromSchema<typeof historySchema>> => {
+  route(app, 'GET /broker/history', {
+    operationId: 'brokerHistory',
+    summary: 'The activity of this broker over the last hour',
+    description:
+      'Columns of equal length with an entry for each interval, the oldest first. Needs DESCRIBE on the cluster if ACLs ' +
+      'are enforced.',
+    response: { 200: { description: 'Empty until the first interval after startup has elapsed', ...historySchema } },
+    async handle(request) {
       context.checkClusterAccess(request, 'DESCRIBE');
       return history.columns();
     },
-  );
+  });
 }
 
 export function logDirOf({ logDir: path, totalBytes, usableBytes, topics, ...response }: LogDir) {

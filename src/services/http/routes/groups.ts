@@ -1,4 +1,5 @@
 /** Routes for consumer groups, including their members, offsets and lag. */
+
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { byTopic, partitionName } from '../../../../protocol/topic-partition.ts';
@@ -25,15 +26,10 @@ import {
   movedOffsets,
   offsetReset,
 } from '../open-api/groups.ts';
-import { documented } from '../open-api/schemas.ts';
+import { type Request, route } from '../route.ts';
 
 /** A queue whose partition has no leader must not delay the whole list. */
 const QUEUE_COUNTS_TIMEOUT_MS = 3000;
-
-interface GroupRoute {
-  Params: FromSchema<typeof groupParams>;
-  Querystring: FromSchema<typeof groupQuery>;
-}
 
 export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
   listGroupsRoute(app, context);
@@ -61,15 +57,12 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
 }
 
 function listGroupsRoute(app: FastifyInstance, context: HttpContext): void {
-  app.get<{ Querystring: FromSchema<typeof groupListQuery> }>(
-    '/groups',
-    documented({
-      operationId: 'listGroups',
-      summary: 'The consumer groups with their lag',
-      querystring: groupListQuery,
-      response: { 200: { description: 'The groups, sorted by name', ...groupList } },
-    }),
-    async (request): Promise<FromSchema<typeof groupList>> => {
+  route(app, 'GET /groups', {
+    operationId: 'listGroups',
+    summary: 'The consumer groups with their lag',
+    querystring: groupListQuery,
+    response: { 200: { description: 'The groups, sorted by name', ...groupList } },
+    async handle(request) {
       const { cluster } = context.clientOf(request);
       const { topic } = request.query;
       const existing = await summarizeGroups(cluster, topic);
@@ -94,20 +87,17 @@ function listGroupsRoute(app: FastifyInstance, context: HttpContext): void {
       }));
       return { groups: listed.sort((a, b) => (a.group < b.group ? -1 : 1)) };
     },
-  );
+  });
 }
 
 function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
-  app.get<GroupRoute & { Querystring: FromSchema<typeof groupDetailsQuery> }>(
-    '/groups/:group',
-    documented({
-      operationId: 'describeGroup',
-      summary: 'Describe a group, including its members and offsets',
-      params: groupParams,
-      querystring: groupDetailsQuery,
-      response: { 200: { description: 'The group', ...groupDetails } },
-    }),
-    async (request): Promise<FromSchema<typeof groupDetails>> => {
+  route(app, 'GET /groups/:group', {
+    operationId: 'describeGroup',
+    summary: 'Describe a group, including its members and offsets',
+    params: groupParams,
+    querystring: groupDetailsQuery,
+    response: { 200: { description: 'The group', ...groupDetails } },
+    async handle(request) {
       const { cluster } = context.clientOf(request);
       const group = nameOf(request);
       const found = await findGroupUnlessDeclared(cluster, group);
@@ -152,7 +142,7 @@ function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
         ...(withHistory && { history: history.map((sample) => ({ timeMs: sample.timeMs, ...figuresOf(sample) })) }),
       };
     },
-  );
+  });
 }
 
 function figuresOf({ lag, ageMs, inPerSecond, outPerSecond }: Progress) {
@@ -178,7 +168,7 @@ function resetOf(
   return { to: specOf(String(to), nowMs), selections: [...one, ...(topics ?? []).map((name) => ({ topic: name }))] };
 }
 
-function nameOf({ params, query }: { params: GroupRoute['Params']; query: GroupRoute['Querystring'] }): string {
+function nameOf({ params, query }: Request<typeof groupParams, typeof groupQuery, unknown>): string {
   return query.group ?? params.group;
 }
 

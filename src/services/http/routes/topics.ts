@@ -22,28 +22,25 @@ import type { FromSchema } from '../../records/json/from-schema.ts';
 import { changeRoute } from '../change-route.ts';
 import type { HttpContext } from '../context.ts';
 import { describeCreated } from '../created-topic.ts';
-import { closedObject, documented } from '../open-api/schemas.ts';
+import { closedObject } from '../open-api/schemas.ts';
 import { newTopic, topicDetails, topicHistory, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
+import { route } from '../route.ts';
 
 type Topic = FromSchema<typeof topicSummary>;
-type TopicRoute = { Params: FromSchema<typeof topicParams> };
 
 const LEADERS_TIMEOUT_MS = 10_000;
 /** Long enough for a broker to apply a leader change or a new partition that this broker already knows about. */
 const DESCRIBE_RETRY_MS = 2_000;
 
 export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
-  app.get<{ Querystring: { readonly sizes: boolean } }>(
-    '/topics',
-    documented({
-      operationId: 'listTopics',
-      summary: 'The topics',
-      querystring: closedObject([], {
-        sizes: { type: 'boolean', default: false, description: 'Whether to include topic sizes' },
-      }),
-      response: { 200: { description: 'The topics, sorted by name', ...topicList } },
+  route(app, 'GET /topics', {
+    operationId: 'listTopics',
+    summary: 'The topics',
+    querystring: closedObject([], {
+      sizes: { type: 'boolean', default: false, description: 'Whether to include topic sizes' },
     }),
-    async (request): Promise<FromSchema<typeof topicList>> => {
+    response: { 200: { description: 'The topics, sorted by name', ...topicList } },
+    async handle(request) {
       const { cluster } = context.clientOf(request);
       const { topics } = await cluster.metadata(null);
       const there = topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
@@ -51,17 +48,14 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       const listed = there.map((topic, at) => ({ ...summary(topic, context), ...sizes[at] }));
       return { topics: listed.sort((a, b) => (a.name < b.name ? -1 : 1)) };
     },
-  );
+  });
 
-  app.post<{ Body: FromSchema<typeof newTopic> }>(
-    '/topics',
-    documented({
-      operationId: 'createTopic',
-      summary: 'Create a topic',
-      body: newTopic,
-      response: { 201: { description: 'The topic was created and can be used', ...topicSummary } },
-    }),
-    async (request, reply) => {
+  route(app, 'POST /topics', {
+    operationId: 'createTopic',
+    summary: 'Create a topic',
+    body: newTopic,
+    response: { 201: { description: 'The topic was created and can be used', ...topicSummary } },
+    async handle(request, reply) {
       const { name, partitions, replicationFactor, configs = {} } = request.body;
       rejectUnknownTopicConfigs(configs);
       const client = context.clientOf(request);
@@ -86,37 +80,31 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       await waitForLeaders(client.cluster, name, topic);
       return summary(topic, context);
     },
-  );
+  });
 
-  app.get<TopicRoute>(
-    '/topics/:name',
-    documented({
-      operationId: 'describeTopic',
-      summary: 'A topic with its partitions, offsets and configs',
-      params: topicParams,
-      response: { 200: { description: 'The topic', ...topicDetails } },
-    }),
-    async (request) => {
+  route(app, 'GET /topics/:name', {
+    operationId: 'describeTopic',
+    summary: 'A topic with its partitions, offsets and configs',
+    params: topicParams,
+    response: { 200: { description: 'The topic', ...topicDetails } },
+    async handle(request) {
       const client = context.clientOf(request);
       return client.cluster.retrying(() => describe(client, request.params.name, context), DESCRIBE_RETRY_MS);
     },
-  );
+  });
 
-  app.get<TopicRoute>(
-    '/topics/:name/history',
-    documented({
-      operationId: 'topicHistory',
-      summary: 'The traffic of a topic in the last hour',
-      params: topicParams,
-      response: { 200: { description: 'The samples', ...topicHistory } },
-    }),
-    async (request): Promise<FromSchema<typeof topicHistory>> => {
+  route(app, 'GET /topics/:name/history', {
+    operationId: 'topicHistory',
+    summary: 'The traffic of a topic in the last hour',
+    params: topicParams,
+    response: { 200: { description: 'The samples', ...topicHistory } },
+    async handle(request) {
       const client = context.clientOf(request);
       // This fails if the topic does not exist, or if the user may not describe it.
       await topicNamed(client, request.params.name);
       return { history: await trafficHistory(client.cluster, request.params.name) };
     },
-  );
+  });
 
   changeRoute(app, context, 'DELETE /topics/:name', {
     operationId: 'deleteTopic',
@@ -207,22 +195,8 @@ function configsOf(client: LocalClient, name: string) {
   });
 }
 
-/**
- * Size statistics for a topic, summed over its partitions. A field is null if any partition has no leader or the user
- * is not authorized to read the value.
- */
-interface TopicSize {
-  /** The latest offset minus the earliest offset. It includes transaction markers and compacted messages. */
-  readonly offsets: number | null;
-  /** The sum of the partitions' latest offsets. This number never decreases. */
-  readonly written: number | null;
-  readonly messagesPerSecond: number | null;
-  /** The total size of the partition logs on their leaders, in bytes. */
-  readonly bytes: number | null;
-}
-
 /** Returns the topic sizes in input order. Sends only a few requests per broker, regardless of the number of topics. */
-async function topicSizes(cluster: Cluster, topics: readonly TopicMetadata[]): Promise<TopicSize[]> {
+async function topicSizes(cluster: Cluster, topics: readonly TopicMetadata[]) {
   const places = topics.map(({ name, partitions }) =>
     partitions.map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
   );

@@ -2,6 +2,7 @@
  * Routes for managing ACLs. They identify operations, resource types and permissions by name instead of by Kafka's
  * numeric codes.
  */
+
 import type { FastifyInstance } from 'fastify';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
@@ -13,19 +14,16 @@ import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
 import { aclList, acl as aclSchema, newAcls } from '../../open-api/access.ts';
 import { confirmation } from '../../open-api/plans.ts';
-import { documented } from '../../open-api/schemas.ts';
+import { route } from '../../route.ts';
 
 type NamedAcl = FromSchema<typeof aclSchema>;
 
 export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
-  app.get(
-    '/acls',
-    documented({
-      operationId: 'listAcls',
-      summary: 'List ACLs',
-      response: { 200: { description: 'Sorted by principal and resource', ...aclList } },
-    }),
-    async (request): Promise<FromSchema<typeof aclList>> => {
+  route(app, 'GET /acls', {
+    operationId: 'listAcls',
+    summary: 'List ACLs',
+    response: { 200: { description: 'Sorted by principal and resource', ...aclList } },
+    async handle(request) {
       try {
         const stored = await describeAcls(context.clientOf(request).cluster);
         // The schema has no names for the codes of a newer Kafka version.
@@ -39,7 +37,7 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
         return { acls: [], isEnforced: false };
       }
     },
-  );
+  });
 
   changeRoute(app, context, 'POST /acls', {
     operationId: 'createAcls',

@@ -6,10 +6,9 @@ import { describeMirrors } from '../../../../admin/mirror/mirror-status.ts';
 import { fromBrokers, readReport } from '../../../../client/samsa/reports.ts';
 import { hostAndPort } from '../../../../common/net/address.ts';
 import { withRunnableCommands } from '../../../../common/text/advice.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import { clusterHistory, cluster as clusterSchema, mirrorList, throttledList } from '../../open-api/cluster.ts';
-import { documented } from '../../open-api/schemas.ts';
+import { route } from '../../route.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 
 /**
@@ -19,16 +18,13 @@ import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 const TIMEOUT = { timeoutMs: 2_000 };
 
 export function clusterRoutes(app: FastifyInstance, context: HttpContext, { history }: BrokerRouteOptions): void {
-  app.get(
-    '/cluster',
-    documented({
-      operationId: 'describeCluster',
-      summary: 'All nodes, with problems and recommended actions',
-      description:
-        'Requires DESCRIBE on the cluster if ACLs are enforced. Counts include only the topics that the user may describe.',
-      response: { 200: { description: 'The cluster as seen by this broker', ...clusterSchema } },
-    }),
-    async (request): Promise<FromSchema<typeof clusterSchema>> => {
+  route(app, 'GET /cluster', {
+    operationId: 'describeCluster',
+    summary: 'All nodes, with problems and recommended actions',
+    description:
+      'Requires DESCRIBE on the cluster if ACLs are enforced. Counts include only the topics that the user may describe.',
+    response: { 200: { description: 'The cluster as seen by this broker', ...clusterSchema } },
+    async handle(request) {
       context.checkClusterAccess(request, 'DESCRIBE');
       const health = await clusterHealth(context.clientOf(request).cluster, TIMEOUT.timeoutMs);
       const nodes = health.nodes.map(({ endpoint, logDirs, ...node }) => ({
@@ -41,18 +37,15 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
       const findings = health.findings.map((each) => withRunnableCommands(each, invocation));
       return { ...health, nodes, findings };
     },
-  );
+  });
 
-  app.get(
-    '/cluster/history',
-    documented({
-      operationId: 'clusterHistory',
-      summary: 'The activity of each live broker over the last hour',
-      description:
-        'If ACLs are enforced, requires DESCRIBE on the cluster. Reading the activity of other brokers also requires DESCRIBE_CONFIGS.',
-      response: { 200: { description: 'Sorted by ID, each in the format of `/broker/history`', ...clusterHistory } },
-    }),
-    async (request): Promise<FromSchema<typeof clusterHistory>> => {
+  route(app, 'GET /cluster/history', {
+    operationId: 'clusterHistory',
+    summary: 'The activity of each live broker over the last hour',
+    description:
+      'If ACLs are enforced, requires DESCRIBE on the cluster. Reading the activity of other brokers also requires DESCRIBE_CONFIGS.',
+    response: { 200: { description: 'Sorted by ID, each in the format of `/broker/history`', ...clusterHistory } },
+    async handle(request) {
       context.checkClusterAccess(request, 'DESCRIBE');
       const { cluster } = context.clientOf(request);
       // Kafka's protocol has no request for throughput or request times, so this uses Samsa's DescribeBrokerStatus.
@@ -62,30 +55,24 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
       );
       return { brokers: reports.map(({ id, report }) => ({ id, history: report })) };
     },
-  );
+  });
 
-  app.get(
-    '/cluster/mirrors',
-    documented({
-      operationId: 'listMirrors',
-      summary: 'The mirrors, with the state and lag of each topic',
-      description: 'Needs DESCRIBE and DESCRIBE_CONFIGS on the cluster if ACLs are enforced.',
-      response: { 200: { description: 'Sorted by name', ...mirrorList } },
-    }),
-    async (request): Promise<FromSchema<typeof mirrorList>> => {
+  route(app, 'GET /cluster/mirrors', {
+    operationId: 'listMirrors',
+    summary: 'The mirrors, with the state and lag of each topic',
+    description: 'Needs DESCRIBE and DESCRIBE_CONFIGS on the cluster if ACLs are enforced.',
+    response: { 200: { description: 'Sorted by name', ...mirrorList } },
+    async handle(request) {
       context.checkClusterAccess(request, 'DESCRIBE');
       return { mirrors: await describeMirrors(context.clientOf(request).cluster, TIMEOUT.timeoutMs) };
     },
-  );
+  });
 
-  app.get(
-    '/cluster/throttled',
-    documented({
-      operationId: 'listThrottled',
-      summary: 'List the clients that exceed a quota. Only brokers that serve HTTP are included',
-      response: { 200: { description: 'Up to 30 throttled clients per broker', ...throttledList } },
-    }),
-    async (request): Promise<FromSchema<typeof throttledList>> => {
+  route(app, 'GET /cluster/throttled', {
+    operationId: 'listThrottled',
+    summary: 'List the clients that exceed a quota. Only brokers that serve HTTP are included',
+    response: { 200: { description: 'Up to 30 throttled clients per broker', ...throttledList } },
+    async handle(request) {
       context.checkClusterAccess(request, 'DESCRIBE');
       const { cluster } = context.clientOf(request);
       const reports = await fromBrokers(cluster, TIMEOUT, (id) => readReport(cluster, id, 'throttled'));
@@ -93,5 +80,5 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
         clients: reports.flatMap(({ id, report }) => (report ?? []).map((each) => ({ ...each, broker: id }))),
       };
     },
-  );
+  });
 }

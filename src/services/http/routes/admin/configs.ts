@@ -7,12 +7,11 @@ import { listenerBaseName } from '../../../../common/config/broker-synonyms.ts';
 import { brokerKeyNames, findBrokerKey, findThrottleKey } from '../../../../common/config/settings.ts';
 import { rejectUnknownTopicConfigs } from '../../../../common/config/topic-keys.ts';
 import { didYouMean } from '../../../../common/text/closest-name.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
 import { brokerParams, changedConfigs, configChanges, configList } from '../../open-api/configs.ts';
-import { documented } from '../../open-api/schemas.ts';
 import { topicParams } from '../../open-api/topics.ts';
+import { route } from '../../route.ts';
 import { configChangesOf } from './operation-support.ts';
 
 interface Route {
@@ -35,16 +34,13 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
   };
 
   for (const { path, params, noun, whose } of OWNERS) {
-    app.get<Route>(
-      path,
-      documented({
-        operationId: `describe${noun}Configs`,
-        summary: `The configs of ${whose}, with explanations`,
-        params,
-        response: { 200: { description: 'The configs, sorted by name', ...configList } },
-      }),
-      async (request): Promise<FromSchema<typeof configList>> => ({ configs: await read(request) }),
-    );
+    route(app, `GET ${path}`, {
+      operationId: `describe${noun}Configs`,
+      summary: `The configs of ${whose}, with explanations`,
+      params,
+      response: { 200: { description: 'The configs, sorted by name', ...configList } },
+      handle: async (request) => ({ configs: await read(request) }),
+    });
 
     changeRoute(app, context, `PATCH ${path}`, {
       operationId: `change${noun}Configs`,

@@ -10,11 +10,10 @@ import { prepareReassignments } from '../../../../admin/manual-reassignments.ts'
 import { prepareNodeRemoval } from '../../../../admin/nodes/removal.ts';
 import { prepareReplacement } from '../../../../admin/nodes/replacement.ts';
 import { prepareTopicChanges } from '../../../../admin/topic-changes.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
 import * as schemas from '../../open-api/operations.ts';
-import { documented } from '../../open-api/schemas.ts';
+import { route } from '../../route.ts';
 import { addressOf, configChangesOf, rateOf } from './operation-support.ts';
 import { runnableFindings } from './runnable-findings.ts';
 
@@ -104,35 +103,29 @@ function currentOperationRoutes(app: FastifyInstance, context: HttpContext): voi
       description: 'Null if no operation has run since this broker started, and none was interrupted',
       ...schemas.lastOperation,
     },
-  };
+  } as const;
 
-  app.get(
-    '/cluster/operation',
-    documented({
-      operationId: 'describeOperation',
-      summary: 'The current or most recent operation on this broker',
-      response: operationResponses,
-    }),
-    async (request): Promise<FromSchema<typeof schemas.lastOperation>> => {
+  route(app, 'GET /cluster/operation', {
+    operationId: 'describeOperation',
+    summary: 'The current or most recent operation on this broker',
+    response: operationResponses,
+    async handle(request) {
       context.checkClusterAccess(request, 'DESCRIBE');
       return { operation: context.operations.last };
     },
-  );
+  });
 
-  app.delete(
-    '/cluster/operation',
-    documented({
-      operationId: 'stopOperation',
-      summary: 'Stop the operation running on this broker, or dismiss an interrupted one',
-      description:
-        'The state is `stopping` until its reassignments are cancelled and its throttles removed. Completed reassignments are kept.',
-      response: operationResponses,
-    }),
-    async (request): Promise<FromSchema<typeof schemas.lastOperation>> => {
+  route(app, 'DELETE /cluster/operation', {
+    operationId: 'stopOperation',
+    summary: 'Stop the operation running on this broker, or dismiss an interrupted one',
+    description:
+      'The state is `stopping` until its reassignments are cancelled and its throttles removed. Completed reassignments are kept.',
+    response: operationResponses,
+    async handle(request) {
       context.checkClusterAccess(request, 'ALTER');
       await context.operations.dismiss(context.clientOf(request).cluster);
       void context.operations.stop('stopped by a user');
       return { operation: context.operations.last };
     },
-  );
+  });
 }

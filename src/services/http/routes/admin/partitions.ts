@@ -12,11 +12,11 @@ import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
 import { previewed } from '../../open-api/plans.ts';
-import { documented, failuresWith } from '../../open-api/schemas.ts';
+import { failuresWith } from '../../open-api/schemas.ts';
 import { deletedMessages, deletionProblem, messageDeletion, topicGrowth, topicParams } from '../../open-api/topics.ts';
 import { ProblemError, problemOf } from '../../problem.ts';
+import { route } from '../../route.ts';
 
-type TopicRoute = { Params: FromSchema<typeof topicParams> };
 type PartitionOutcome = FromSchema<typeof deletedMessages>['partitions'][number];
 
 const SUMMARIES = {
@@ -26,17 +26,14 @@ const SUMMARIES = {
 } as const;
 
 export function partitionRoutes(app: FastifyInstance, context: HttpContext): void {
-  app.patch<TopicRoute & { Body: FromSchema<typeof topicGrowth> }>(
-    '/topics/:name',
-    documented({
-      operationId: 'changeTopic',
-      summary: 'Add partitions to a topic',
-      description: '`PATCH /topics` changes the number of replicas.',
-      params: topicParams,
-      body: topicGrowth,
-      response: { 204: { description: 'The partitions were added', type: 'null' } },
-    }),
-    async (request, reply) => {
+  route(app, 'PATCH /topics/:name', {
+    operationId: 'changeTopic',
+    summary: 'Add partitions to a topic',
+    description: '`PATCH /topics` changes the number of replicas.',
+    params: topicParams,
+    body: topicGrowth,
+    response: { 204: { description: 'The partitions were added', type: 'null' } },
+    async handle(request, reply) {
       const { name } = request.params;
       const { partitions } = request.body;
       const { cluster } = context.clientOf(request);
@@ -45,9 +42,9 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
         context.systemTopics.refuse(name, 'adding partitions');
         await addPartitions(cluster, name, partitions);
       }
-      reply.status(204);
+      return reply.status(204).send();
     },
-  );
+  });
 
   changeRoute(app, context, 'DELETE /topics/:name/messages', {
     operationId: 'deleteMessages',

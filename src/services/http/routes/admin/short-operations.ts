@@ -2,6 +2,7 @@
  * Cluster operations that complete synchronously: elections, controllers, features, throttles, and listing or
  * cancelling reassignments.
  */
+
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { prepareElections } from '../../../../admin/elections.ts';
@@ -14,7 +15,7 @@ import { listFeatures } from '../../../../client/resources/features.ts';
 import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
 import * as schemas from '../../open-api/operations.ts';
-import { documented } from '../../open-api/schemas.ts';
+import { route } from '../../route.ts';
 import type { BrokerRouteOptions } from '../broker.ts';
 import { addressOf, rateOf } from './operation-support.ts';
 
@@ -30,9 +31,14 @@ const LISTS = [
 
 export function shortOperationRoutes(app: FastifyInstance, context: HttpContext, { broker }: BrokerRouteOptions): void {
   for (const [name, operationId, summary, schema, read] of LISTS) {
-    app.get(`/cluster/${name}`, documented({ operationId, summary, response: done(schema) }), async (request) => {
-      context.checkClusterAccess(request, 'DESCRIBE');
-      return read(context.clientOf(request).cluster);
+    route(app, `GET /cluster/${name}`, {
+      operationId,
+      summary,
+      response: done(schema),
+      async handle(request) {
+        context.checkClusterAccess(request, 'DESCRIBE');
+        return read(context.clientOf(request).cluster);
+      },
     });
   }
 

@@ -7,7 +7,6 @@ import { quotaMistake } from '../../../../admin/rule-mistakes.ts';
 import { describeUsers } from '../../../../admin/users.ts';
 import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { principalName } from '../../../../common/security/principal.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
 import {
@@ -19,33 +18,27 @@ import {
   userList,
   userParams,
 } from '../../open-api/access.ts';
-import { documented } from '../../open-api/schemas.ts';
+import { route } from '../../route.ts';
 
 export function userRoutes(app: FastifyInstance, context: HttpContext): void {
-  app.get(
-    '/whoami',
-    documented({
-      operationId: 'whoAmI',
-      summary: 'The principal of this request',
-      response: { 200: { description: 'The principal, as ACLs name it', ...identity } },
-    }),
-    async (request): Promise<FromSchema<typeof identity>> => ({
+  route(app, 'GET /whoami', {
+    operationId: 'whoAmI',
+    summary: 'The principal of this request',
+    response: { 200: { description: 'The principal, as ACLs name it', ...identity } },
+    handle: async (request) => ({
       principal: principalName(context.loginOf(request).principal),
     }),
-  );
+  });
 
-  app.get(
-    '/users',
-    documented({
-      operationId: 'listUsers',
-      summary: 'The SCRAM users',
-      response: { 200: { description: 'The users, sorted by name', ...userList } },
-    }),
-    async (request): Promise<FromSchema<typeof userList>> => {
+  route(app, 'GET /users', {
+    operationId: 'listUsers',
+    summary: 'The SCRAM users',
+    response: { 200: { description: 'The users, sorted by name', ...userList } },
+    async handle(request) {
       const users = await describeUsers(context.clientOf(request).cluster);
       return { users: users.sort((a, b) => (a.name < b.name ? -1 : 1)) };
     },
-  );
+  });
 
   changeRoute(app, context, 'PUT /users/:name', {
     operationId: 'setPassword',
@@ -75,14 +68,11 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
 }
 
 export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
-  app.get(
-    '/quotas',
-    documented({
-      operationId: 'listQuotas',
-      summary: 'The quotas of users, client IDs and IP addresses',
-      response: { 200: { description: 'The quotas, sorted by owner', ...quotaList } },
-    }),
-    async (request): Promise<FromSchema<typeof quotaList>> => {
+  route(app, 'GET /quotas', {
+    operationId: 'listQuotas',
+    summary: 'The quotas of users, client IDs and IP addresses',
+    response: { 200: { description: 'The quotas, sorted by owner', ...quotaList } },
+    async handle(request) {
       const shown = (name: string | null | undefined) => (name === null ? DEFAULT_OWNER : name);
       const stored = await describeQuotas(context.clientOf(request).cluster);
       const warnings = stored.flatMap(({ owner }) => quotaMistake(owner) ?? []);
@@ -95,7 +85,7 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
       quotas.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
       return { quotas, ...(warnings.length > 0 && { warnings: [...new Set(warnings)] }) };
     },
-  );
+  });
 
   changeRoute(app, context, 'PATCH /quotas', {
     operationId: 'changeQuotas',
