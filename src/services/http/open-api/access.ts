@@ -67,13 +67,11 @@ export const aclList = closedObject(['acls', 'isEnforced'], {
   },
 });
 
-export const newAcls = {
-  type: 'object',
-  properties: { acls: { type: 'array', items: acl, minItems: 1, maxItems: 1000 }, ...confirmation },
-  required: ['acls'],
-  additionalProperties: false,
-  examples: [{ acls: [{ principal: 'User:alice', operation: 'read', resource: 'topic', name: 'orders' }] }],
-} as const;
+export const newAcls = requestBody(
+  ['acls'],
+  [{ acls: [{ principal: 'User:alice', operation: 'read', resource: 'topic', name: 'orders' }] }],
+  { acls: { type: 'array', items: acl, minItems: 1, maxItems: 1000 }, ...confirmation },
+);
 
 /** The name of the default entity, whose quota applies to every entity without a quota of its own. */
 export const DEFAULT_OWNER = '<default>';
@@ -84,14 +82,7 @@ const ownerName = {
 const owner = { user: ownerName, clientId: ownerName, ip: ownerName } as const;
 
 export const quotaList = closedObject(['quotas'], {
-  quotas: {
-    type: 'array',
-    items: {
-      type: 'object',
-      properties: { ...owner, values: { type: 'object', additionalProperties: { type: 'number' } } },
-      required: ['values'],
-    },
-  },
+  quotas: listOf({ values: { type: 'object', additionalProperties: { type: 'number' } } }, owner),
   warnings: {
     type: 'array',
     items: { type: 'string' },

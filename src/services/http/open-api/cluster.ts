@@ -4,6 +4,21 @@ import { listOf, objectOf } from './schemas.ts';
 
 const count = { type: 'integer' } as const;
 
+const findingDetails = {
+  advice: { type: 'string' },
+  commands: suggestedCommands,
+  topics: { type: 'array', items: { type: 'string' } },
+  cause: {
+    type: 'string',
+    description: 'Identifies the root cause. Findings that have the same root cause have the same value',
+    examples: ['brokers-down'],
+  },
+  isConsequence: {
+    type: 'boolean',
+    description: 'Whether this finding is a consequence of an earlier finding in the list',
+  },
+} as const;
+
 export const cluster = objectOf({
   clusterId: { type: 'string' },
   controllerId: { type: ['integer', 'null'], description: 'The active controller, null if it is not known' },
@@ -35,29 +50,12 @@ export const cluster = objectOf({
     logDirs: broker.properties.logDirs,
   }),
   findings: {
-    type: 'array',
+    ...listOf(
+      { status: { type: 'string', enum: ['ok', 'warning', 'problem'] }, text: { type: 'string' } },
+      findingDetails,
+    ),
     description:
       'Health findings, as reported by `samsa cluster` and `samsa doctor`. A finding that is a consequence of another is listed after it',
-    items: {
-      type: 'object',
-      properties: {
-        status: { type: 'string', enum: ['ok', 'warning', 'problem'] },
-        text: { type: 'string' },
-        advice: { type: 'string' },
-        commands: suggestedCommands,
-        topics: { type: 'array', items: { type: 'string' } },
-        cause: {
-          type: 'string',
-          description: 'Identifies the root cause. Findings that have the same root cause have the same value',
-          examples: ['brokers-down'],
-        },
-        isConsequence: {
-          type: 'boolean',
-          description: 'Whether this finding is a consequence of an earlier finding in the list',
-        },
-      },
-      required: ['status', 'text'],
-    },
   },
 });
 

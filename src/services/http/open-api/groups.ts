@@ -60,25 +60,21 @@ export const groupListQuery = {
   },
 } as const;
 
-const listedGroup = closedObject(
-  ['group', 'type', 'state', 'members', 'lag', 'timeLagMs', 'inPerSecond', 'outPerSecond'],
-  {
-    ...summary,
-    members: { ...knownCount, description: 'The number of members, null if unknown' },
-    ...progress,
-    queue: {
-      ...queueSummary,
-      description:
-        'The messages of a share group by state, as in `/queues/{queue}`. Omitted if `topic` is set, or if they cannot be counted within three seconds',
-    },
-  },
-);
+const queue = {
+  ...queueSummary,
+  description:
+    'The messages of a share group by state, as in `/queues/{queue}`. Omitted if `topic` is set, or if they cannot be counted within three seconds',
+} as const;
+const members = { ...knownCount, description: 'The number of members, null if unknown' } as const;
+const listedGroup = {
+  ...objectOf({ ...summary, members, ...progress }, { queue }),
+  additionalProperties: false,
+} as const;
 
 export const groupList = objectOf({ groups: { type: 'array', items: listedGroup } });
 
-const position = {
-  type: 'object',
-  properties: {
+const position = objectOf(
+  {
     ...place,
     offset: { ...knownOffset, description: 'The committed offset, null if there is none' },
     latest: { ...knownOffset, description: 'The end offset of the partition' },
@@ -89,13 +85,11 @@ const position = {
     },
     member: { type: ['string', 'null'], description: 'The member that reads the partition' },
     ...rates,
-    timeLagMs: {
-      ...knownCount,
-      description: 'The age of the oldest unconsumed message, null if unknown. Returned only if `timeLag` is set',
-    },
   },
-  required: ['topic', 'partition', 'offset', 'latest', 'lag', 'member', 'inPerSecond', 'outPerSecond'],
-} as const;
+  {
+    timeLagMs: { ...knownCount, description: `${progress.timeLagMs.description}. Returned only if \`timeLag\` is set` },
+  },
+);
 
 const details = {
   ...summary,
@@ -128,29 +122,14 @@ const details = {
     },
   }),
   offsets: { type: 'array', items: position },
-  history: {
-    ...listOf({ timeMs: { type: 'integer' }, ...progress }),
-    description: 'A sample every ten seconds, oldest first. Returned only if `history` is set',
-  },
 } as const;
 
-export const groupDetails = closedObject(
-  [
-    'group',
-    'type',
-    'state',
-    'lag',
-    'timeLagMs',
-    'inPerSecond',
-    'outPerSecond',
-    'epoch',
-    'assignor',
-    'coordinator',
-    'members',
-    'offsets',
-  ],
-  details,
-);
+const history = {
+  ...listOf({ timeMs: { type: 'integer' }, ...progress }),
+  description: 'A sample every ten seconds, oldest first. Returned only if `history` is set',
+} as const;
+
+export const groupDetails = { ...objectOf(details, { history }), additionalProperties: false } as const;
 
 export const offsetReset = requestBody([], [{ to: 'earliest', preview: true }], {
   to: {

@@ -2,7 +2,7 @@
 import { cluster } from './cluster.ts';
 import { configChanges } from './configs.ts';
 import { confirmation, plan, withPlan } from './plans.ts';
-import { closedObject, listOf, objectOf, partition, topicName } from './schemas.ts';
+import { closedObject, listOf, objectOf, partition, requestBody, topicName } from './schemas.ts';
 import { newTopic, topicGrowth } from './topics.ts';
 
 const count = { type: 'integer' } as const;
@@ -39,9 +39,7 @@ function bodyOf<const Properties extends object, const Required extends readonly
   required: Required,
   example: object,
 ) {
-  const examples = [{ ...example, preview: true }];
-  const all = { ...properties, ...confirmation };
-  return { type: 'object', properties: all, required, additionalProperties: false, examples } as const;
+  return requestBody(required, [{ ...example, preview: true }], { ...properties, ...confirmation });
 }
 
 export const nodeParams = objectOf({ id: nodeId });
@@ -107,17 +105,12 @@ const share = objectOf({ replicas: count, leads: count, bytes: count });
 const numberChange = { anyOf: [objectOf({ from: count, to: count }), { type: 'null' }] } as const;
 
 /** The details of an operation's plan. Lists that do not apply to the operation are omitted. */
-export const operationDetails = {
-  type: 'object',
-  properties: {
-    moves: {
-      type: 'array',
-      items: {
-        type: 'object',
-        properties: { ...move, bytes: { ...count, description: 'Bytes to copy to the new replicas' }, reason: text },
-        required: ['topic', 'partition', 'from', 'to', 'bytes'],
-      },
-    },
+export const operationDetails = objectOf(
+  {
+    moves: listOf({ ...move, bytes: { ...count, description: 'Bytes to copy to the new replicas' } }, { reason: text }),
+    changed,
+  },
+  {
     brokers: listOf({ broker: count, before: share, after: share }),
     logDirs: listOf({ topic: topicName, partition, broker: count, path: text }),
     topics: listOf({
@@ -129,10 +122,8 @@ export const operationDetails = {
     steps: { type: 'array', items: text, description: 'The steps of the plan that are not partition reassignments' },
     findings: cluster.properties.findings,
     plan,
-    changed,
   },
-  required: ['moves', 'changed'],
-} as const;
+);
 
 export const operation = objectOf({
   title: text,

@@ -30,6 +30,5 @@ export const previewed = { description: 'The result of a preview', ...objectOf({
 
 /** Adds the `plan` of a preview to a response. */
 export function withPlan<const Properties extends object>(properties: Properties) {
-  const required = Object.keys(properties) as (keyof Properties & string)[];
-  return { type: 'object', properties: { ...properties, plan }, required } as const;
+  return objectOf(properties, { plan });
 }

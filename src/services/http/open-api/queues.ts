@@ -107,20 +107,15 @@ export const acknowledgement = requestBody(['receipts'], [{ receipts: ['1.hXm0a2
 export const extension = { ...acknowledgement, properties: { receipts } } as const;
 
 export const receiptResults = objectOf({
-  results: {
-    type: 'array',
-    items: {
-      type: 'object',
-      properties: {
-        receipt,
-        lockMs: { ...lockMs, description: `${lockMs.description}. Returned after the lock has been extended` },
-        error: { type: 'string', description: 'The name of the Kafka error, if the operation failed' },
-        errorCode: { type: 'integer' },
-        detail: { type: 'string' },
-      },
-      required: ['receipt'],
+  results: listOf(
+    { receipt },
+    {
+      lockMs: { ...lockMs, description: `${lockMs.description}. Returned after the lock has been extended` },
+      error: { type: 'string', description: 'The name of the Kafka error, if the operation failed' },
+      errorCode: { type: 'integer' },
+      detail: { type: 'string' },
     },
-  },
+  ),
 });
 
 export const queueSettings = requestBody([], [{ attempts: 3, deadLetterTopic: 'dlq.emails' }], {
@@ -177,15 +172,9 @@ const caveats = {
   approximate: { type: 'boolean', description: 'Present and true if a count may be too high' },
 } as const;
 
-/** An object schema with these required properties, and the optional `caveats`. */
-function withCaveats<const Properties extends object>(properties: Properties) {
-  const required = Object.keys(properties) as (keyof Properties)[];
-  return { type: 'object', properties: { ...properties, ...caveats }, required } as const;
-}
+export const queueSummary = objectOf(summary, caveats);
 
-export const queueSummary = withCaveats(summary);
-
-export const queueDetails = withCaveats({
+const details = {
   queue: { type: 'string' },
   state: { type: 'string', examples: ['Stable', 'Empty'] },
   ...summary,
@@ -219,7 +208,9 @@ export const queueDetails = withCaveats({
     }),
     description: 'Up to 20 of the messages being retried, with the most delivery attempts first',
   },
-});
+} as const;
+
+export const queueDetails = objectOf(details, caveats);
 
 const deadLetterId = { type: 'string', pattern: '^\\d{1,9}:\\d{1,15}$', examples: ['0:17'] } as const;
 

@@ -14,9 +14,13 @@ import {
 
 export { bytes, closedObject, partition, record, valueFormat } from '../../records/messages/record-schemas.ts';
 
-/** An object schema in which every property is required. */
-export function objectOf<const Properties extends object>(properties: Properties) {
-  return { type: 'object', properties, required: Object.keys(properties) } as const;
+/** An object schema with these required properties, and those in `optional`. */
+export function objectOf<const Properties extends object, const Optional extends object = object>(
+  required: Properties,
+  optional?: Optional,
+) {
+  const properties = { ...required, ...optional } as Properties & Optional;
+  return { type: 'object', properties, required: Object.keys(required) as (keyof Properties)[] } as const;
 }
 
 /** A `closedObject` with examples for the API page. */
@@ -28,9 +32,12 @@ export function requestBody<const Required extends readonly string[], const Prop
   return { ...closedObject(required, properties), examples };
 }
 
-/** An array of objects in which every property is required. */
-export function listOf<const Properties extends object>(properties: Properties) {
-  return { type: 'array', items: objectOf(properties) } as const;
+/** An array of such objects. */
+export function listOf<const Properties extends object, const Optional extends object = object>(
+  required: Properties,
+  optional?: Optional,
+) {
+  return { type: 'array', items: objectOf(required, optional) } as const;
 }
 
 export const topicName = {
@@ -166,10 +173,7 @@ export const problemSchema = {
 } as const;
 
 /** The problem details of `POST /produce`. */
-export const produceProblem = {
-  ...problemSchema,
-  properties: { ...problemSchema.properties, ...writtenOffsets.properties },
-} as const;
+export const produceProblem = { ...problemSchema, ...objectOf(problemSchema.properties, writtenOffsets.properties) };
 
 export const plainMessage = objectOf({
   topic: topicName,
@@ -184,11 +188,7 @@ export const plainMessage = objectOf({
   },
 });
 
-export const message = {
-  ...plainMessage,
-  properties: { ...plainMessage.properties, keySchema: usedSchema, valueSchema: usedSchema },
-  required: ['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers'],
-} as const;
+export const message = objectOf(plainMessage.properties, { keySchema: usedSchema, valueSchema: usedSchema });
 
 /** Describes the error responses of an operation. */
 export function failuresWith<const Schema extends object>(schema: Schema) {

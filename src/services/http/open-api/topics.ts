@@ -18,54 +18,37 @@ const summary = {
     description: 'The number of partitions that have a leader but also have out-of-sync replicas',
   },
 } as const;
-const summaryNames = [
-  'name',
-  'topicId',
-  'internal',
-  'partitions',
-  'replicationFactor',
-  'offline',
-  'underReplicated',
-] as const;
 const size = { type: ['integer', 'null'] } as const;
 const rate = { type: ['number', 'null'] } as const;
 const knownOffset = { ...offset, type: ['integer', 'null'] } as const;
 
 export const topicParams = objectOf({ name: topicName });
 
-export const topicSummary = { type: 'object', properties: summary, required: summaryNames } as const;
+export const topicSummary = objectOf(summary);
 
 export const topicList = objectOf({
-  topics: {
-    type: 'array',
-    items: {
-      type: 'object',
-      properties: {
-        ...summary,
-        offsets: {
-          ...size,
-          description:
-            'The number of offsets between `earliest` and `latest`, or null if unknown. It includes transaction markers and compacted messages. Returned only if `sizes` is set',
-        },
-        written: {
-          ...size,
-          description:
-            'The sum of the latest offsets of all partitions, or null if unknown. Returned only if `sizes` is set',
-        },
-        messagesPerSecond: {
-          ...rate,
-          description:
-            'Messages written in the last minute, per second, or null if unknown. Returned only if `sizes` is set',
-        },
-        bytes: {
-          ...size,
-          description:
-            'The size on disk of one replica of the topic. Null if the size is unknown or the user is not authorized to see it. Returned only if `sizes` is set',
-        },
-      },
-      required: summaryNames,
+  topics: listOf(summary, {
+    offsets: {
+      ...size,
+      description:
+        'The number of offsets between `earliest` and `latest`, or null if unknown. It includes transaction markers and compacted messages. Returned only if `sizes` is set',
     },
-  },
+    written: {
+      ...size,
+      description:
+        'The sum of the latest offsets of all partitions, or null if unknown. Returned only if `sizes` is set',
+    },
+    messagesPerSecond: {
+      ...rate,
+      description:
+        'Messages written in the last minute, per second, or null if unknown. Returned only if `sizes` is set',
+    },
+    bytes: {
+      ...size,
+      description:
+        'The size on disk of one replica of the topic. Null if the size is unknown or the user is not authorized to see it. Returned only if `sizes` is set',
+    },
+  }),
 });
 
 export const topicHistory = objectOf({
@@ -124,38 +107,30 @@ const tiers = {
   description: 'Local and remote storage usage. Returned only if the topic is tiered and the user may read its configs',
 } as const;
 
-export const topicDetails = {
-  type: 'object',
-  properties: { ...details, tiers },
-  required: [...summaryNames, 'configs'],
-} as const;
+export const topicDetails = objectOf(details, { tiers });
 
-export const newTopic = {
-  type: 'object',
-  properties: {
-    name: topicName,
-    partitions: {
-      type: 'integer',
-      minimum: 1,
-      maximum: MAX_PARTITIONS,
-      description: '`num.partitions` when absent',
-    },
-    replicationFactor: {
-      type: 'integer',
-      minimum: 1,
-      maximum: 0x7fff,
-      description: '`default.replication.factor` when absent',
-    },
-    configs: {
-      type: 'object',
-      description: 'Topic configs by Kafka config name. Times and sizes may have a unit: `7 days`, `1 GB`',
-      additionalProperties: { type: ['string', 'number', 'boolean'] },
-    },
+const example = { name: 'greetings', partitions: 3, configs: { 'retention.ms': '3600000' } };
+
+export const newTopic = requestBody(['name'], [example], {
+  name: topicName,
+  partitions: {
+    type: 'integer',
+    minimum: 1,
+    maximum: MAX_PARTITIONS,
+    description: '`num.partitions` when absent',
   },
-  required: ['name'],
-  additionalProperties: false,
-  examples: [{ name: 'greetings', partitions: 3, configs: { 'retention.ms': '3600000' } }],
-} as const;
+  replicationFactor: {
+    type: 'integer',
+    minimum: 1,
+    maximum: 0x7fff,
+    description: '`default.replication.factor` when absent',
+  },
+  configs: {
+    type: 'object',
+    description: 'Topic configs by Kafka config name. Times and sizes may have a unit: `7 days`, `1 GB`',
+    additionalProperties: { type: ['string', 'number', 'boolean'] },
+  },
+});
 
 export const topicGrowth = requestBody(['partitions'], [{ partitions: 6 }], {
   partitions: {
@@ -191,7 +166,4 @@ const partitionDeletion = {
 export const deletedMessages = objectOf({ partitions: { type: 'array', items: partitionDeletion } });
 
 /** The problem details of `DELETE /topics/:name/messages`. */
-export const deletionProblem = {
-  ...problemSchema,
-  properties: { ...problemSchema.properties, ...deletedMessages.properties },
-} as const;
+export const deletionProblem = { ...problemSchema, ...objectOf(problemSchema.properties, deletedMessages.properties) };
