@@ -18,7 +18,7 @@ class Model {
   }
 }
 
-const key = fc.integer({ min: 0, max: 300 });
+const key = fc.integer({ min: 0, max: 600 });
 const step = fc.oneof(
   { weight: 3, arbitrary: fc.record({ set: key, value: fc.integer() }) },
   { weight: 2, arbitrary: fc.record({ delete: key }) },
@@ -27,7 +27,7 @@ const step = fc.oneof(
 describe('OrderedMap', () => {
   it('behaves like a sorted array', async () => {
     await fc.assert(
-      fc.property(fc.array(step, { maxLength: 1500 }), key, key, (steps, probe, to) => {
+      fc.property(fc.array(step, { maxLength: 1500, size: 'max' }), key, key, (steps, probe, to) => {
         const map = new OrderedMap<number, number>(ascending);
         const model = new Model();
         for (const each of steps) {
@@ -50,7 +50,7 @@ describe('OrderedMap', () => {
         expect(map.lower(probe)).toEqual(entries.findLast(([each]) => each < probe));
         expect(map.higher(probe)).toEqual(entries.find(([each]) => each > probe));
       }),
-      { numRuns: 200 },
+      { numRuns: 100 },
     );
   });
 
