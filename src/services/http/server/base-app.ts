@@ -27,7 +27,7 @@ export interface BaseAppOptions {
   readonly authentication: Authentication;
   readonly slots: Pick<ConnectionSlots, 'occupy' | 'isOverdue'>;
   readonly metrics: HttpMetrics;
-  readonly tracing: Tracing | undefined;
+  readonly tracing?: Tracing | undefined;
   /** The TLS support for this listener, or null if it is not an `https://` listener. */
   readonly https: Https | null;
   /** Responds to invalid HTTP or a request that arrives too slowly, and closes the connection. */

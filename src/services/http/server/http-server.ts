@@ -22,11 +22,12 @@ import { throttledClients } from '../observability/throttled.ts';
 import { OperationRunner } from '../operation-runner.ts';
 import type { BrokerRouteOptions } from '../routes/broker.ts';
 import { Admission, type Reservation } from './admission.ts';
-import { type AppOptions, httpApp } from './app.ts';
+import { httpApp } from './app.ts';
 import { Authentication } from './authentication.ts';
 import type { HttpInterceptor } from './base-app.ts';
 import { ConnectionSlots } from './connection-slots.ts';
 import { Connections, poolClientAt } from './connections.ts';
+import type { Https } from './https.ts';
 import { closeSignalOf } from './lifecycle.ts';
 import { listen } from './listen.ts';
 import { Origins } from './origins.ts';
@@ -50,21 +51,18 @@ const STOP_GRACE_MS = 5_000;
 /** How long shutdown waits for a connection that has not sent any data yet, before closing it. */
 const UNUSED_GRACE_MS = 50;
 
-interface Parts {
-  readonly listeners: readonly HttpEndpoint[];
-  readonly schemaRegistryListeners: readonly HttpEndpoint[];
-  readonly apps: readonly FastifyInstance[];
-  readonly otherPorts: readonly ListeningPort[];
-  readonly stopping: AbortController;
+/** What the server shares with the context of its routes. */
+interface Parts extends HttpServerOptions {
   readonly clock: Clock;
+  readonly stopping: AbortController;
+  readonly admission: Admission;
   readonly metrics: HttpMetrics;
   readonly connections: Connections;
-  readonly slots: ConnectionSlots;
+  readonly authentication: Authentication;
+  readonly origins: Origins;
   /** Request handling that is still in progress even though its connection has closed. */
-  readonly unfinished: ReadonlySet<Promise<void>>;
-  readonly resets: readonly (() => Promise<void>)[];
-  readonly unfollow: readonly (() => void)[];
-  readonly history: History | undefined;
+  readonly unfinished: Set<Promise<void>>;
+  readonly resets: (() => Promise<void>)[];
 }
 
 /**
@@ -73,125 +71,74 @@ interface Parts {
  * only health and metrics.
  */
 export class HttpServer {
-  readonly #parts: Parts;
-  #stopped: Promise<void> | undefined;
-
-  private constructor(parts: Parts) {
-    this.#parts = parts;
-  }
-
   /** The HTTP listeners, with their bound ports. */
-  get listeners(): readonly HttpEndpoint[] {
-    return this.#parts.listeners;
-  }
-
+  readonly listeners: HttpEndpoint[] = [];
   /** The listeners configured in `schema.registry.listeners`, with the ports that they are bound to. */
-  get schemaRegistryListeners(): readonly HttpEndpoint[] {
-    return this.#parts.schemaRegistryListeners;
-  }
-
-  /** Serves a paused connection that was accepted on another port, as if it had arrived on the first listener. */
-  accept(socket: Socket): void {
-    this.#parts.apps[0]!.server.emit('connection', socket);
-  }
+  readonly schemaRegistryListeners: HttpEndpoint[] = [];
+  readonly #parts: Parts;
+  readonly #context: HttpContext;
+  readonly #slots: ConnectionSlots;
+  readonly #warn: Warn;
+  readonly #apps: FastifyInstance[] = [];
+  readonly #otherPorts: ListeningPort[] = [];
+  #stopped: Promise<void> | undefined;
 
   /**
    * Listens on all addresses in `http.listeners` and `schema.registry.listeners`. If any cannot be bound, closes the
    * others and rejects with `HttpListenError`.
    */
-  static async start({
-    config,
-    broker,
-    logger,
-    clock = new SystemClock(),
-    tracing,
-    interceptRegistry,
-  }: HttpServerOptions): Promise<HttpServer> {
-    const stopping = new AbortController();
-    // Disable the listener leak warning, because every stream and WebSocket adds an abort listener.
-    setMaxListeners(0, stopping.signal);
-
-    const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
-    const metrics = new HttpMetrics(admission);
-    const messages = messagePool(config.httpMaxInFlightBytes);
-    const connections = new Connections(isBroker(broker) ? broker : undefined, config.httpConsumeMaxRecordBytes);
-
+  static async start(options: HttpServerOptions): Promise<HttpServer> {
+    const { config, broker, logger, clock = new SystemClock() } = options;
     const endpoints = [...config.httpListeners, ...config.schemaRegistryListeners];
     const speaksTls = endpoints.some(({ scheme }) => scheme === 'https');
     const https = speaksTls ? await (await import('./https.ts')).Https.load({ broker, clock, logger }) : null;
-    const origins = new Origins(config);
-    const failures = metrics.failedLogins;
-    const authentication = new Authentication({
-      config,
-      broker,
-      https,
-      origins,
-      failures,
-      clock,
-      logger,
-      stopping: stopping.signal,
-    });
 
-    const unfinished = new Set<Promise<void>>();
-    const resets: (() => Promise<void>)[] = [];
-    const context = createContext({
-      config,
-      broker,
-      logger,
-      clock,
-      stopping,
-      admission,
-      metrics,
-      messages,
-      connections,
-      authentication,
-      origins,
-      unfinished,
-      resets,
-    });
-    context.onReset(() => context.operations.stop('the broker was reset'));
+    const server = new HttpServer(createParts({ ...options, clock }, https));
+    try {
+      await server.#listen(endpoints, https);
+      return server;
+    } catch (failure) {
+      await server.abandon();
+      throw failure;
+    }
+  }
 
-    const warn = rateLimitedWarn(logger, clock);
-    const slots = createConnectionSlots(broker, context, warn);
+  private constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#context = createContext(parts);
+    this.#context.onReset(() => this.#context.operations.stop('the broker was reset'));
+    this.#warn = rateLimitedWarn(parts.logger, parts.clock);
+    this.#slots = createConnectionSlots(parts.broker, this.#context, this.#warn);
+  }
 
-    const listeners: HttpEndpoint[] = [];
-    const brokerOptions = isBroker(broker) ? startBrokerReports(broker, clock, listeners) : undefined;
-    if (isBroker(broker)) broker.report('operations', () => context.operations.findings());
-    const history = brokerOptions?.history;
-    const unfollow = [reconfigureConnectionLimits(broker, slots)];
+  /** Creates and binds one app per endpoint. */
+  async #listen(endpoints: readonly HttpEndpoint[], https: Https | null): Promise<void> {
+    const { broker, config } = this.#parts;
+    const context = this.#context;
+    const brokerOptions = isBroker(broker) ? startBrokerReports(broker, context, this.listeners) : undefined;
+    const options = { ...this.#parts, context, slots: this.#slots, brokerOptions };
+    const onRefused = (reason: Error): void => this.#warn(`an HTTP connection was rejected: ${reason.message}`);
 
-    const appOptions = {
-      context,
-      broker,
-      authentication,
-      slots,
-      metrics,
-      tracing,
-      brokerOptions,
-      https,
-      interceptRegistry,
-    };
-    const { apps, otherPorts, schemaRegistryListeners } = await listenOnAll(endpoints, appOptions, {
-      listeners,
-      unfollow,
-      warn,
-    });
+    for (const endpoint of endpoints) {
+      const isOnlyRegistry = config.schemaRegistryListeners.includes(endpoint);
+      const isHttps = endpoint.scheme === 'https';
+      const app = await httpApp({ ...options, isOnlyRegistry, https: isHttps ? https : null });
+      this.#apps.push(app);
 
-    return new HttpServer({
-      listeners,
-      schemaRegistryListeners,
-      apps,
-      otherPorts,
-      stopping,
-      clock,
-      metrics,
-      connections,
-      slots,
-      unfinished,
-      resets,
-      unfollow,
-      history,
-    });
+      this.#slots.guard(app.server, isHttps);
+      const bound = isOnlyRegistry ? this.schemaRegistryListeners : this.listeners;
+      const key = isOnlyRegistry ? 'schema.registry.listeners' : 'http.listeners';
+      bound.push(await listen(app, endpoint, this.#otherPorts, onRefused, key));
+    }
+
+    if (https !== null) {
+      context.stopping.addEventListener('abort', https.follow(this.#apps.map(({ server }) => server)));
+    }
+  }
+
+  /** Serves a paused connection that was accepted on another port, as if it had arrived on the first listener. */
+  accept(socket: Socket): void {
+    this.#apps[0]!.server.emit('connection', socket);
   }
 
   /**
@@ -220,23 +167,21 @@ export class HttpServer {
   }
 
   #destroyAll(): void {
-    this.#parts.slots.destroyAll();
+    this.#slots.destroyAll();
     this.#parts.connections.closeOutliving();
   }
 
   #close(): Promise<unknown> {
-    for (const stop of this.#parts.unfollow) stop();
-    this.#parts.slots.stop();
-    this.#parts.history?.close();
+    this.#slots.stop();
     this.#parts.stopping.abort(new KafkaError('BROKER_NOT_AVAILABLE', 'the broker is stopping'));
-    return Promise.all([...this.#parts.apps, ...this.#parts.otherPorts].map((open) => open.close()));
+    return Promise.all([...this.#apps, ...this.#otherPorts].map((open) => open.close()));
   }
 
   async #stop(): Promise<void> {
     const closed = this.#close();
     // Disconnect clients that have not read their responses by the deadline.
     const deadline = this.#parts.clock.after(STOP_GRACE_MS, () => this.#destroyAll());
-    const unused = this.#parts.clock.after(UNUSED_GRACE_MS, () => this.#parts.slots.destroyUnused());
+    const unused = this.#parts.clock.after(UNUSED_GRACE_MS, () => this.#slots.destroyUnused());
     await closed;
     await Promise.all(this.#parts.unfinished);
     unused.cancel();
@@ -245,22 +190,27 @@ export class HttpServer {
   }
 }
 
-interface ContextParts extends Pick<Parts, 'clock' | 'stopping' | 'metrics' | 'connections'> {
-  readonly config: ServiceConfig;
-  readonly broker: NodeFacade;
-  readonly logger: Logger;
-  readonly admission: Admission;
-  readonly messages: ReturnType<typeof messagePool>;
-  readonly authentication: Authentication;
-  readonly origins: Origins;
-  readonly unfinished: Set<Promise<void>>;
-  readonly resets: (() => Promise<void>)[];
+function createParts(options: HttpServerOptions & { readonly clock: Clock }, https: Https | null): Parts {
+  const { config, broker } = options;
+  const stopping = new AbortController();
+  // Disable the listener leak warning, because every stream and WebSocket adds an abort listener.
+  setMaxListeners(0, stopping.signal);
+
+  const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
+  const metrics = new HttpMetrics(admission);
+  const connections = new Connections(isBroker(broker) ? broker : undefined, config.httpConsumeMaxRecordBytes);
+  const origins = new Origins(config);
+  const failures = metrics.failedLogins;
+  const authentication = new Authentication({ ...options, https, origins, failures, stopping: stopping.signal });
+  const shared = { stopping, admission, metrics, connections, origins, authentication };
+  return { ...options, ...shared, unfinished: new Set(), resets: [] };
 }
 
 /** Creates the context that the routes of all listeners share. */
-function createContext(parts: ContextParts): HttpContext {
-  const { config, broker, logger, clock, stopping, admission, metrics, messages } = parts;
+function createContext(parts: Parts): HttpContext {
+  const { config, broker, logger, clock, stopping, admission, metrics } = parts;
   const { connections, authentication, origins, unfinished, resets } = parts;
+  const messages = messagePool(config.httpMaxInFlightBytes);
 
   const poolClientOf = (request: FastifyRequest): string =>
     poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);
@@ -339,83 +289,38 @@ function rateLimitedWarn(logger: Logger, clock: Clock): Warn {
   return (message, clientHost) => warnings.warn(message, (leftOut) => logger.warn({ clientHost, leftOut }, message));
 }
 
-function createConnectionSlots(broker: NodeFacade, { config, clock, open }: HttpContext, warn: Warn): ConnectionSlots {
-  return new ConnectionSlots({
-    maxConnections: config.httpMaxConnections,
+/** The slots follow the dynamic connection limits until the server stops. */
+function createConnectionSlots(broker: NodeFacade, context: HttpContext, warn: Warn): ConnectionSlots {
+  const slots = new ConnectionSlots({
+    maxConnections: context.config.httpMaxConnections,
     limits: broker.connectionLimits(broker.settings()),
     windows: broker.quotaWindows,
     addressThrottleMs: (ip) => broker.connectionThrottleMs(ip),
-    counts: open,
-    clock,
+    counts: context.open,
+    clock: context.clock,
     warn,
   });
-}
-
-/** Starts recording the broker's activity and registers its reports. Returns the options of the broker routes. */
-function startBrokerReports(
-  broker: BrokerFacade,
-  clock: Clock,
-  httpListeners: readonly HttpEndpoint[],
-): BrokerRouteOptions {
-  const history = new History(broker.watchActivity(), clock);
-  const startedMs = clock.now();
-
-  broker.report('history', () => history.columns());
-  broker.report('throttled', () => throttledClients(broker.quotaUsage()));
-  return { broker, history, startedMs, httpListeners };
-}
-
-/** Applies dynamic config changes to the connection limits. Returns a function that unsubscribes. */
-function reconfigureConnectionLimits(broker: NodeFacade, slots: ConnectionSlots): () => void {
-  return broker.addReconfigurable({
+  const unsubscribe = broker.addReconfigurable({
     validateReconfiguration: async () => {},
     reconfigure: (settings) => slots.updateLimits(broker.connectionLimits(settings)),
   });
+  context.stopping.addEventListener('abort', unsubscribe);
+  return slots;
 }
 
-interface ListenOptions {
-  /** Receives each of `http.listeners` once it is bound. */
-  readonly listeners: HttpEndpoint[];
-  /** The functions that unsubscribe from config changes. HTTPS adds its own. */
-  readonly unfollow: (() => void)[];
-  readonly warn: Warn;
-}
+/** Records the broker's activity until the server stops, and registers its reports. */
+function startBrokerReports(
+  broker: BrokerFacade,
+  { clock, stopping, operations }: HttpContext,
+  httpListeners: readonly HttpEndpoint[],
+): BrokerRouteOptions {
+  const history = new History(broker.watchActivity(), clock);
+  stopping.addEventListener('abort', () => history.close());
 
-/** Creates and binds one app per endpoint. If that fails, stops what has been started and rejects. */
-async function listenOnAll(
-  endpoints: readonly HttpEndpoint[],
-  appOptions: Omit<AppOptions, 'isOnlyRegistry' | 'slots'> & { readonly slots: ConnectionSlots },
-  { listeners, unfollow, warn }: ListenOptions,
-) {
-  const { context, slots, https, brokerOptions } = appOptions;
-  const onRefused = (reason: Error): void => warn(`an HTTP connection was rejected: ${reason.message}`);
-  const apps: FastifyInstance[] = [];
-  const otherPorts: ListeningPort[] = [];
-  const schemaRegistryListeners: HttpEndpoint[] = [];
-
-  try {
-    for (const endpoint of endpoints) {
-      const isOnlyRegistry = context.config.schemaRegistryListeners.includes(endpoint);
-      const isHttps = endpoint.scheme === 'https';
-      const app = await httpApp({ ...appOptions, isOnlyRegistry, https: isHttps ? https : null });
-      apps.push(app);
-
-      slots.guard(app.server, isHttps);
-      const bound = isOnlyRegistry ? schemaRegistryListeners : listeners;
-      const key = isOnlyRegistry ? 'schema.registry.listeners' : 'http.listeners';
-      bound.push(await listen(app, endpoint, otherPorts, onRefused, key));
-    }
-
-    if (https !== null) unfollow.push(https.follow(apps.map(({ server }) => server)));
-  } catch (failure) {
-    for (const stop of unfollow) stop();
-    slots.stop();
-    brokerOptions?.history.close();
-    await Promise.all([...apps, ...otherPorts].map((open) => open.close()));
-    throw failure;
-  }
-
-  return { apps, otherPorts, schemaRegistryListeners };
+  broker.report('history', () => history.columns());
+  broker.report('throttled', () => throttledClients(broker.quotaUsage()));
+  broker.report('operations', () => operations.findings());
+  return { broker, history, startedMs: clock.now(), httpListeners };
 }
 
 /** Ignores the result or error of work started with `outliving`, because the caller already handles it. */
