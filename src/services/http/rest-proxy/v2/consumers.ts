@@ -47,33 +47,67 @@ const positionsIn = schemas.reader(objectOf({ offsets: { type: 'array', items: p
 
 const INSTANCE = '/consumers/:group/instances/:instance';
 
-/** What the consumer routes share. */
-interface RouteScope {
-  readonly context: HttpContext;
-  readonly instances: ConsumerInstances;
-  /** Returns the instance that the request's path names. Throws if there is none. */
-  readonly instanceOf: (request: FastifyRequest<{ Params: InstanceParams }>) => ConsumerInstance;
-  /** An instance runs one request at a time, and a disconnect does not end the wait for the earlier ones. */
-  readonly queued: <T>(request: FastifyRequest, work: Promise<T>) => Promise<T>;
-}
+type InstanceRequest = FastifyRequest<{ Params: InstanceParams; Body: Body }>;
 
 export function consumerRoutes(app: FastifyInstance, context: HttpContext, instances: ConsumerInstances): void {
-  const scope: RouteScope = {
-    context,
-    instances,
-    instanceOf: (request) => instances.find(lookupOf(request, context)),
-    queued: (request, work) => holdingShare(request, context, () => work),
-  };
+  const instanceOf = (request: InstanceRequest): ConsumerInstance => instances.find(lookupOf(request, context));
 
-  instanceRoutes(app, scope);
-  subscriptionRoutes(app, scope);
-  assignmentRoutes(app, scope);
-  positionRoutes(app, scope);
-  offsetRoutes(app, scope);
-  recordsRoute(app, scope);
+  /** A route with status 204. An instance runs one request at a time, and a disconnect does not end the wait for that. */
+  const command = (method: 'post' | 'delete', path: string, run: (request: InstanceRequest) => Promise<void>) =>
+    app[method](INSTANCE + path, async (request: InstanceRequest, reply) => {
+      await holdingShare(request, context, () => run(request));
+      reply.status(204);
+    });
+
+  creationRoute(app, context, instances);
+  recordsRoute(app, context, instances);
+  command('delete', '', (request) => instances.delete(lookupOf(request, context)));
+
+  command('post', '/subscription', async (request) => {
+    const match = patternMatcher(context.sandbox, context.poolClientOf(request), 'java');
+    // Check that the instance exists before compiling the pattern. It is checked again afterwards, because the instance
+    // may be deleted in the meantime.
+    instanceOf(request);
+    if (request.body?.topic_pattern !== undefined) context.checkMayRead(request, 'GROUP', request.params.group);
+    const topics = await topicsIn(request.body, match);
+    await instanceOf(request).subscribe(topics);
+  });
+  command('delete', '/subscription', (request) => instanceOf(request).subscribe([]));
+  app.get(`${INSTANCE}/subscription`, async (request: InstanceRequest) => ({
+    topics: await instanceOf(request).subscription(),
+  }));
+
+  command('post', '/assignments', (request) => instanceOf(request).assign(partitionsIn(request.body).partitions));
+  app.get(`${INSTANCE}/assignments`, async (request: InstanceRequest) => ({
+    partitions: instanceOf(request)
+      .assignment()
+      .map(({ topic, partition }) => ({ topic, partition })),
+  }));
+
+  command('post', '/positions', (request) => instanceOf(request).seek(offsetsIn(request.body)));
+  for (const end of ['beginning', 'end'] as const) {
+    command('post', `/positions/${end}`, (request) =>
+      instanceOf(request).seekTo(end, partitionsIn(request.body).partitions),
+    );
+  }
+
+  app.post(`${INSTANCE}/offsets`, async (request: InstanceRequest) => {
+    const hasOffsets = request.body?.offsets !== undefined;
+    // The request gives the offset of the last processed message, so commit that offset plus one, as the REST Proxy's
+    // `KafkaConsumerState.commitOffsets` does.
+    const given = hasOffsets ? offsetsIn(request.body).map((each) => ({ ...each, offset: each.offset + 1 })) : null;
+    await holdingShare(request, context, () => instanceOf(request).commit(given));
+    return {};
+  });
+  app.get(`${INSTANCE}/offsets`, async (request: InstanceRequest) => {
+    const committed = await instanceOf(request).committed(partitionsIn(await bodyOfGet(request)).partitions);
+    return {
+      offsets: committed.map(({ topic, partition, offset, metadata = '' }) => ({ topic, partition, offset, metadata })),
+    };
+  });
 }
 
-function instanceRoutes(app: FastifyInstance, { context, instances, queued }: RouteScope): void {
+function creationRoute(app: FastifyInstance, context: HttpContext, instances: ConsumerInstances): void {
   app.post<{ Params: { group: string }; Body: Body }>('/consumers/:group', async (request) => {
     const { group } = request.params;
     const client = context.newClientOf(request);
@@ -93,91 +127,15 @@ function instanceRoutes(app: FastifyInstance, { context, instances, queued }: Ro
       throw failure;
     }
   });
-
-  app.delete<{ Params: InstanceParams }>(INSTANCE, async (request, reply) => {
-    await queued(request, instances.delete(lookupOf(request, context)));
-    reply.status(204);
-  });
 }
 
-function subscriptionRoutes(app: FastifyInstance, { context, instanceOf, queued }: RouteScope): void {
-  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/subscription`, async (request, reply) => {
-    const match = patternMatcher(context.sandbox, context.poolClientOf(request), 'java');
-    // Check that the instance exists before compiling the pattern. It is checked again afterwards, because the instance
-    // may be deleted in the meantime.
-    instanceOf(request);
-    if (request.body?.topic_pattern !== undefined) context.checkMayRead(request, 'GROUP', request.params.group);
-    const topics = await topicsIn(request.body, match);
-    await queued(request, instanceOf(request).subscribe(topics));
-    reply.status(204);
-  });
-
-  app.get<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request) => ({
-    topics: await instanceOf(request).subscription(),
-  }));
-
-  app.delete<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request, reply) => {
-    await queued(request, instanceOf(request).subscribe([]));
-    reply.status(204);
-  });
-}
-
-function assignmentRoutes(app: FastifyInstance, { instanceOf, queued }: RouteScope): void {
-  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/assignments`, async (request, reply) => {
-    await queued(request, instanceOf(request).assign(partitionsIn(request.body).partitions));
-    reply.status(204);
-  });
-
-  app.get<{ Params: InstanceParams }>(`${INSTANCE}/assignments`, async (request) => ({
-    partitions: instanceOf(request)
-      .assignment()
-      .map(({ topic, partition }) => ({ topic, partition })),
-  }));
-}
-
-function positionRoutes(app: FastifyInstance, { instanceOf, queued }: RouteScope): void {
-  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/positions`, async (request, reply) => {
-    await queued(request, instanceOf(request).seek(offsetsIn(request.body)));
-    reply.status(204);
-  });
-
-  for (const end of ['beginning', 'end'] as const) {
-    app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/positions/${end}`, async (request, reply) => {
-      await queued(request, instanceOf(request).seekTo(end, partitionsIn(request.body).partitions));
-      reply.status(204);
-    });
-  }
-}
-
-function offsetRoutes(app: FastifyInstance, { instanceOf, queued }: RouteScope): void {
-  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/offsets`, async (request) => {
-    const hasOffsets = request.body?.offsets !== undefined;
-    // The request gives the offset of the last processed message, so commit that offset plus one, as the REST Proxy's
-    // `KafkaConsumerState.commitOffsets` does.
-    const given = hasOffsets ? offsetsIn(request.body).map((each) => ({ ...each, offset: each.offset + 1 })) : null;
-    await queued(request, instanceOf(request).commit(given));
-    return {};
-  });
-
-  app.get<{ Params: InstanceParams }>(`${INSTANCE}/offsets`, async (request) => {
-    const committed = await instanceOf(request).committed(partitionsIn(await bodyOfGet(request)).partitions);
-    const offsets = committed.map(({ topic, partition, offset, metadata = '' }) => ({
-      topic,
-      partition,
-      offset,
-      metadata,
-    }));
-    return { offsets };
-  });
-}
-
-function recordsRoute(app: FastifyInstance, { context, instanceOf, queued }: RouteScope): void {
+function recordsRoute(app: FastifyInstance, context: HttpContext, instances: ConsumerInstances): void {
   app.get<{ Params: InstanceParams; Querystring: { timeout?: string; max_bytes?: string } }>(
     `${INSTANCE}/records`,
     // This GET request advances the consumer's position, so a page from another origin must not be able to trigger it.
     { onRequest: context.origins.rejectWithoutPreflight },
     async (request, reply) => {
-      const instance = instanceOf(request);
+      const instance = instances.find(lookupOf(request, context));
       const { format, requestTimeoutMs } = instance.settings;
       const { accept } = request.headers;
       if (accept?.includes('vnd.kafka.') && !accept.includes(`.${format}.`) && !accept.includes('kafka.v2')) {
@@ -195,8 +153,7 @@ function recordsRoute(app: FastifyInstance, { context, instanceOf, queued }: Rou
 
       const executor = context.executorOf(request);
       const slices = context.timeBudget.slices().begin();
-      const records = await queued(
-        request,
+      const records = await holdingShare(request, context, () =>
         instance.read(limits, async (message) => {
           if (slices.isOver) await slices.pause();
           if (!context.admitted(request).grow(sentBytes(message))) throw new NoMemory();

@@ -6,7 +6,7 @@ import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import { objectOf } from '../../open-api/schemas.ts';
 import { RestError } from '../rest-error.ts';
-import type { Config, Json } from './resource.ts';
+import type { Json } from './resource.ts';
 import { badRequest } from './rest-error.ts';
 import { type ClusterParams, Scope } from './scope.ts';
 
@@ -94,7 +94,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
           is_sensitive: config.isSensitive,
           source: SOURCES[config.configSource] ?? 'UNKNOWN',
           synonyms: config.synonyms.map(({ name, value, source }) => ({ name, value, source: SOURCES[source] })),
-        } satisfies Config & Json),
+        }),
       );
       return scope.list(owner.kind, path, data);
     };
