@@ -72,10 +72,7 @@ export async function launch(
   for (const warning of warnings) ports.logger.warn({}, warning);
 
   let failure: BrokerFailedError | undefined;
-  let resolveFailed: (failure: BrokerFailedError) => void = () => {};
-  const failed = new Promise<BrokerFailedError>((resolve) => {
-    resolveFailed = resolve;
-  });
+  const { promise: failed, resolve: resolveFailed } = Promise.withResolvers<BrokerFailedError>();
 
   const intercept = inOrder([
     parts.consumers,

@@ -88,8 +88,7 @@ export class ClusterNode implements ClusterBroker {
    * A promise that rejects when the simulated process is killed. Callers race their work against it, because the
    * promises of a killed process never settle.
    */
-  #killed: Promise<never> | undefined;
-  #rejectKilled: (failure: Error) => void = () => {};
+  #killed: PromiseWithResolvers<never> | undefined;
   /** Resolves when the HTTP ports of a killed broker are free. */
   #closed: Promise<void> | undefined;
 
@@ -165,10 +164,8 @@ export class ClusterNode implements ClusterBroker {
     const livenessClock = new ProcessClock(this.#parts.wallClock, () => 0);
     this.#livenessClock = livenessClock;
     this.#network = network;
-    const killed = new Promise<never>((_, reject) => {
-      this.#rejectKilled = reject;
-    });
-    this.#killed = killed;
+    this.#killed = Promise.withResolvers();
+    const killed = this.#killed.promise;
     try {
       const launched = await Promise.race([this.#launch({ ...ports, network }, livenessClock), killed]);
       this.#launched = { ...launched, runInit: (part) => Promise.race([launched.runInit(part), killed]) };
@@ -234,7 +231,7 @@ export class ClusterNode implements ClusterBroker {
     if (this.#launched === undefined) return;
     const launched = this.#launched;
     this.#launched = undefined;
-    await Promise.race([launched.stop(), this.#killed]);
+    await Promise.race([launched.stop(), this.#killed?.promise]);
     this.#end();
   }
 
@@ -243,7 +240,7 @@ export class ClusterNode implements ClusterBroker {
     this.#machine.kill();
     this.#livenessClock?.stop();
     this.#network?.abandon();
-    this.#rejectKilled(new Error(`broker ${this.nodeId} was killed`));
+    this.#killed?.reject(new Error(`broker ${this.nodeId} was killed`));
     this.#parts.changed();
   }
 }

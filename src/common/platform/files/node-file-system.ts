@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { promises } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { promisify } from 'node:util';
 import { sleep } from '../../async/sleep.ts';
 import { SystemClock } from '../clock.ts';
 import { codeOf } from '../failure.ts';
@@ -38,6 +39,12 @@ const warmUp = Buffer.allocUnsafeSlow(256 * 1024);
 
 /** The errors with which a Windows file system declines to flush a directory. */
 const NO_DIRECTORY_FLUSH: ReadonlySet<string | undefined> = new Set(['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP', 'EBUSY']);
+
+const openDescriptor = promisify(fs.open);
+const closeDescriptor = promisify(fs.close);
+const fstat = promisify(fs.fstat);
+const ftruncate = promisify(fs.ftruncate);
+const sync = promisify(fs.fsync);
 
 const SYSTEM_WAITS: SharingWaits = {
   sleep: (ms) => sleep(new SystemClock(), ms),
@@ -108,7 +115,7 @@ class SystemCalls implements FileSystem {
   }
 
   async #openFile(path: string, flags: number, syncsWrites = false): Promise<NodeFile> {
-    const descriptor = await this.#descriptors.run(() => openDescriptor(path, flags));
+    const descriptor = await this.#descriptors.run(() => openDescriptor(path, flags, FILE_MODE));
     return new NodeFile(path, descriptor, this.#pageCache, this.#flush, syncsWrites);
   }
 
@@ -348,10 +355,8 @@ class NodeFile implements File {
     this.#pageCache = pageCache;
   }
 
-  size(): Promise<number> {
-    return new Promise((resolve, reject) => {
-      fs.fstat(this.descriptor, (error, stats) => (error === null ? resolve(stats.size) : reject(error)));
-    });
+  async size(): Promise<number> {
+    return (await fstat(this.descriptor)).size;
   }
 
   async read(buffer: Buffer, bufferOffset: number, length: number, position: number): Promise<number> {
@@ -443,10 +448,8 @@ class NodeFile implements File {
     }
   }
 
-  truncate(size: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      fs.ftruncate(this.descriptor, size, (error) => (error === null ? resolve() : reject(error)));
-    });
+  async truncate(size: number): Promise<void> {
+    await ftruncate(this.descriptor, size);
   }
 
   sync(): Promise<void> {
@@ -486,26 +489,8 @@ function after(buffers: readonly Buffer[], written: number): readonly Buffer[] {
   return rest;
 }
 
-function openDescriptor(path: string, flags: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    fs.open(path, flags, FILE_MODE, (error, descriptor) => (error === null ? resolve(descriptor) : reject(error)));
-  });
-}
-
-function closeDescriptor(descriptor: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    fs.close(descriptor, (error) => (error === null || error === undefined ? resolve() : reject(error)));
-  });
-}
-
 function systemFlush(): Flush {
   return process.platform === 'darwin' ? sharedFlush({ plain: plainFlush(sync), full: sync }) : sync;
-}
-
-function sync(descriptor: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    fs.fsync(descriptor, (error) => (error === null ? resolve() : reject(error)));
-  });
 }
 
 /** Returns the shortest prefix of `path` that does not exist. */

@@ -140,10 +140,7 @@ class FileTable {
     const keys = from === undefined ? [to] : [from, to];
     const lineages = keys.flatMap(lineageOf);
     for (let earlier = this.changeOn(lineages); earlier !== undefined; earlier = this.changeOn(lineages)) await earlier;
-    let finish = (): void => {};
-    const finished = new Promise<void>((done) => {
-      finish = done;
-    });
+    const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
     for (const key of keys) this.#changes.set(key, finished);
     // Files that are opened from now on wait for the change, and then see its result.
     const moved = from === undefined ? [] : [...(this.#within.get(from) ?? [])];
