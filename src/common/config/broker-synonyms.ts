@@ -2,20 +2,10 @@
  * Groups of broker keys that express the same setting in different units. Within a group, the first key that is set
  * takes precedence (Kafka's `brokerConfigSynonyms`).
  */
-const UNITS: readonly (readonly [names: readonly string[], synonyms: readonly string[]])[] = [
-  [
-    ['log.roll.ms', 'log.roll.hours'],
-    ['log.roll.ms', 'log.roll.hours'],
-  ],
-  [
-    ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
-    ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
-  ],
-  [['log.flush.interval.ms'], ['log.flush.interval.ms', 'log.flush.scheduler.interval.ms']],
-  [
-    ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
-    ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
-  ],
+const UNITS: readonly (readonly string[])[] = [
+  ['log.roll.ms', 'log.roll.hours'],
+  ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
+  ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
 ];
 /** Listener keys that can be set for each SASL mechanism (`ListenerMechanismConfigs`). */
 const PER_MECHANISM_KEYS: readonly string[] = [
@@ -35,7 +25,9 @@ export function brokerSynonyms(name: string): readonly string[] {
 
 /** The keys for the same setting in any unit, in order of precedence. */
 export function unitSynonyms(name: string): readonly string[] {
-  return UNITS.find(([names]) => names.includes(name))?.[1] ?? [name];
+  // This fallback works in one direction only.
+  if (name === 'log.flush.interval.ms') return [name, 'log.flush.scheduler.interval.ms'];
+  return UNITS.find((names) => names.includes(name)) ?? [name];
 }
 
 /**

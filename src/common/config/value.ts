@@ -3,7 +3,7 @@
 import { javaTrim } from '../text/java-trim.ts';
 import type { ConfigKey, ConfigType } from './catalogue/key.ts';
 import { InvalidValueError } from './config-error.ts';
-import { ruleOf } from './value-rules.ts';
+import { type Rule, ruleOf } from './value-rules.ts';
 
 export type ConfigValue = boolean | number | string | readonly string[] | null;
 
@@ -23,30 +23,45 @@ export type ValueOf<T extends ConfigType> = T extends 'BOOLEAN'
       ? readonly string[]
       : string;
 
-const INTEGER_BITS: Readonly<Partial<Record<ConfigType, bigint>>> = { SHORT: 15n, INT: 31n, LONG: 63n };
+const INTEGER_BITS = { SHORT: 15n, INT: 31n, LONG: 63n };
 const JAVA_DOUBLE = /^[+-]?(?:NaN|Infinity|(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?[dDfF]?)$/;
 
 /**
  * Parses a config value. Throws `InvalidValueError` if `text` does not match the key's type or is outside its limits.
  */
 export function parseValue(name: string, key: ConfigKey, text: string): ParsedValue {
-  const trimmed = javaTrim(text);
-  switch (key.type) {
-    case 'BOOLEAN':
-      return parseBoolean(name, key, text, trimmed.toLowerCase());
+  const parsed = checkedValue(key.type, ruleOf(name, key), javaTrim(text));
+  if (typeof parsed !== 'string') return parsed;
+  throw new InvalidValueError(name, key.type === 'PASSWORD' ? '[hidden]' : text, parsed, ruleOf(name, key).allowed);
+}
+
+/** Returns the value, or what is wrong with it. */
+function checkedValue(type: ConfigType, rule: Rule, text: string): ParsedValue | string {
+  switch (type) {
+    case 'BOOLEAN': {
+      const lower = text.toLowerCase();
+      return lower === 'true' || lower === 'false' ? { value: lower === 'true', text: lower } : 'it is not a boolean';
+    }
     case 'INT':
     case 'SHORT':
-    case 'LONG':
-      return parseInteger(name, key, text, trimmed);
-    case 'DOUBLE':
-      return parseDouble(name, key, text, trimmed);
-    case 'LIST':
-      return parseList(name, key, text, trimmed);
-    default: {
-      const reason = ruleOf(name, key).checkString?.(trimmed) ?? null;
-      if (reason !== null) throw invalid(name, key, text, reason);
-      return { value: trimmed, text: trimmed };
+    case 'LONG': {
+      if (!/^[+-]?\d+$/.test(text)) return 'it is not an integer';
+      const exact = BigInt(text.replace(/^\+/, ''));
+      const bound = 1n << INTEGER_BITS[type];
+      if (exact >= bound || exact < -bound) return 'it is out of range';
+      return rule.checkNumber?.(Number(exact)) ?? { value: Number(exact), text: exact.toString() };
     }
+    case 'DOUBLE': {
+      if (!JAVA_DOUBLE.test(text)) return 'it is not a number';
+      const value = Number(text.replace(/[dDfF]$/, ''));
+      return rule.checkNumber?.(value) ?? { value, text: javaDouble(value) };
+    }
+    case 'LIST': {
+      const values = rule.dropsDuplicates ? [...new Set(splitList(text))] : splitList(text);
+      return rule.checkList?.(values) ?? { value: values, text: values.join(',') };
+    }
+    default:
+      return rule.checkString?.(text) ?? { value: text, text };
   }
 }
 
@@ -54,46 +69,6 @@ export function parseValue(name: string, key: ConfigKey, text: string): ParsedVa
 export function splitList(text: string): string[] {
   const trimmed = javaTrim(text);
   return trimmed === '' ? [] : trimmed.split(',').map(javaTrim);
-}
-
-function parseBoolean(name: string, key: ConfigKey, given: string, lower: string): ParsedValue {
-  if (lower === 'true' || lower === 'false') return { value: lower === 'true', text: lower };
-  throw invalid(name, key, given, 'it is not a boolean');
-}
-
-function parseInteger(name: string, key: ConfigKey, given: string, trimmed: string): ParsedValue {
-  const exact = /^[+-]?\d+$/.test(trimmed) ? BigInt(trimmed.replace(/^\+/, '')) : undefined;
-  const bound = 1n << INTEGER_BITS[key.type]!;
-  if (exact === undefined) throw invalid(name, key, given, 'it is not an integer');
-  if (exact >= bound || exact < -bound) throw invalid(name, key, given, 'it is out of range');
-  const value = Number(exact);
-  return inLimits(name, key, given, { value, text: exact.toString() }, value);
-}
-
-function parseDouble(name: string, key: ConfigKey, given: string, trimmed: string): ParsedValue {
-  if (!JAVA_DOUBLE.test(trimmed)) throw invalid(name, key, given, 'it is not a number');
-  const value = Number(trimmed.replace(/[dDfF]$/, ''));
-  return inLimits(name, key, given, { value, text: javaDouble(value) }, value);
-}
-
-function parseList(name: string, key: ConfigKey, given: string, trimmed: string): ParsedValue {
-  const rule = ruleOf(name, key);
-  const entries = splitList(trimmed);
-  const values = rule.dropsDuplicates ? [...new Set(entries)] : entries;
-  const reason = rule.checkList?.(values) ?? null;
-  if (reason !== null) throw invalid(name, key, given, reason);
-  return { value: values, text: values.join(',') };
-}
-
-function inLimits(name: string, key: ConfigKey, given: string, parsed: ParsedValue, value: number): ParsedValue {
-  const reason = ruleOf(name, key).checkNumber?.(value) ?? null;
-  if (reason === null) return parsed;
-  throw invalid(name, key, given, reason);
-}
-
-function invalid(name: string, key: ConfigKey, given: string, reason: string): InvalidValueError {
-  const shown = key.type === 'PASSWORD' ? '[hidden]' : given;
-  return new InvalidValueError(name, shown, reason, ruleOf(name, key).allowed);
 }
 
 /**
