@@ -14,20 +14,6 @@ export class Mutex {
     return result;
   }
 
-  /**
-   * Waits for the lock, and resolves with a function that releases it. Calling that function more than once is
-   * harmless.
-   */
-  async acquire(): Promise<() => void> {
-    const earlier = this.#released;
-    let release = ignore;
-    this.#released = new Promise((resolve) => {
-      release = resolve;
-    });
-    await earlier;
-    return release;
-  }
-
   /** Resolves when all currently queued tasks have settled. Returns the same promise until another task is queued. */
   settled(): Promise<void> {
     return this.#released;

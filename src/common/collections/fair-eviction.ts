@@ -1,34 +1,27 @@
-interface Holder<T> {
-  readonly client: string;
-  /** The client's items and their weights, oldest item first. */
-  readonly items: Map<T, number>;
-  weight: number;
-}
+import { getOrInsert } from './get-or-insert.ts';
 
 /**
- * Chooses what to evict from a full pool: the oldest item of the client with the highest usage. A client that floods
+ * Chooses what to evict from a full pool: the oldest item of the client that has the most. A client that floods
  * the pool evicts only its own items. Use `FairPool` to reject instead of evicting.
  */
 export class FairEviction<T> {
-  readonly #holders = new Map<string, Holder<T>>();
-  readonly #holderOf = new Map<T, Holder<T>>();
+  /** Each client's items, oldest first. */
+  readonly #items = new Map<string, Set<T>>();
+  readonly #clientOf = new Map<T, string>();
 
   /** Adds an item, which must not already be tracked. */
-  add(client: string, item: T, weight = 1): void {
-    const holder = this.#holders.get(client) ?? { client, items: new Map(), weight: 0 };
-    this.#holders.set(client, holder);
-    this.#holderOf.set(item, holder);
-    holder.items.set(item, weight);
-    holder.weight += weight;
+  add(client: string, item: T): void {
+    getOrInsert(this.#items, client, () => new Set()).add(item);
+    this.#clientOf.set(item, client);
   }
 
   delete(item: T): void {
-    const holder = this.#holderOf.get(item);
-    if (holder === undefined) return;
-    this.#holderOf.delete(item);
-    holder.weight -= holder.items.get(item)!;
-    holder.items.delete(item);
-    if (holder.items.size === 0) this.#holders.delete(holder.client);
+    const client = this.#clientOf.get(item);
+    if (client === undefined) return;
+    const items = this.#items.get(client)!;
+    this.#clientOf.delete(item);
+    items.delete(item);
+    if (items.size === 0) this.#items.delete(client);
   }
 
   /**
@@ -36,10 +29,8 @@ export class FairEviction<T> {
    * clients.
    */
   victim(): T | undefined {
-    let largest: Holder<T> | undefined;
-    for (const holder of this.#holders.values()) {
-      if (largest === undefined || holder.weight > largest.weight) largest = holder;
-    }
-    return largest?.items.keys().next().value;
+    let largest = new Set<T>();
+    for (const items of this.#items.values()) if (items.size > largest.size) largest = items;
+    return largest.values().next().value;
   }
 }

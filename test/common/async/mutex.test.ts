@@ -36,20 +36,6 @@ test('a mutex runs tasks one at a time in order, even after a failure', async ()
   expect(await b).toBe('b');
 });
 
-test('releasing a mutex twice does not release the lock of the next holder', async () => {
-  const { started, job } = jobs();
-  const mutex = new Mutex();
-  const release = await mutex.acquire();
-  void mutex.run(job('a'));
-  void mutex.run(job('b'));
-  await nextIteration();
-  expect(started).toEqual([]);
-  release();
-  release();
-  await nextIteration();
-  expect(started).toEqual(['a']);
-});
-
 test('a keyed mutex serializes the tasks for each key and removes idle keys', async () => {
   const { started, job, end } = jobs();
   const mutex = new Semaphore({ perKey: 1 });
