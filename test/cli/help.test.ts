@@ -62,7 +62,7 @@ test('the experimental commands and the low-level tools come last', () => {
 test('samsa produce --help lists the CSV options under their own heading', () => {
   const produce = program.commands.find((each) => each.name() === 'produce')!;
   const [, section = ''] = /^CSV options:\n(.*?)\n\n/ms.exec(helpOf(produce)) ?? [];
-  expect(section.match(/(?<=^ {2})--\S+/gm)).toEqual(['--csv', '--header-line', '--null-text', '--time-zone']);
+  expect(section.match(/(?<=^ {2})--\S+/gm)).toEqual(['--csv', '--header-line', '--null-text']);
 });
 
 test('samsa start --help shows examples, even though samsa start does not load the code of the other commands', async () => {
