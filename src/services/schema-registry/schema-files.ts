@@ -85,7 +85,7 @@ async function protoFiles(path: string, { importPaths }: FileOptions) {
 
 async function protoFile(path: string, name: string): Promise<SchemaFile> {
   const text = await readTextFile(path);
-  return { name, text, imports: inFile(path, () => parseFile(text)).descriptor.dependency ?? [] };
+  return { name, text, imports: inFile(path, () => parseFile(text)).dependency ?? [] };
 }
 
 async function descriptorSet(path: string, { message }: FileOptions) {

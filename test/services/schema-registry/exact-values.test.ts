@@ -454,6 +454,46 @@ describe('Protobuf', () => {
     expect([shown(schema, hex), encoded(schema, json)]).toEqual([json, hex]);
   });
 
+  // See https://protobuf.dev/editions/features/.
+  test.each([
+    ['syntax = "proto2";', 'repeated int32 a = 1 [packed = true];', '{"a":[1]}', '0a0101'],
+    ['syntax = "proto3";', 'repeated int32 a = 1 [packed = false];', '{"a":[1]}', '0801'],
+    ['edition = "2023";', 'repeated int32 a = 1;', '{"a":[1]}', '0a0101'],
+    [
+      'edition = "2023"; option features.repeated_field_encoding = EXPANDED;',
+      'repeated int32 a = 1;',
+      '{"a":[1]}',
+      '0801',
+    ],
+    ['edition = "2023";', 'M a = 1 [features = { message_encoding: DELIMITED }];', '{"a":{}}', '0b0c'],
+    [
+      'edition = "2023"; option features.message_encoding = DELIMITED;',
+      'map<bool, M> a = 1;',
+      '{"a":{"true":{"a":{}}}}',
+      '0a0408011200',
+    ],
+    [
+      'edition = "2023"; option features.field_presence = IMPLICIT;',
+      'int32 a = 1 [features.field_presence = EXPLICIT];',
+      '{"a":0}',
+      '0800',
+    ],
+    [
+      'syntax = "proto3"; import "google/protobuf/descriptor.proto";',
+      'google.protobuf.FieldDescriptorProto a = 1;',
+      '{"a":{"oneofIndex":0}}',
+      '0a024800',
+    ],
+  ])('%s %s: %s is %s', (head, field, json, hex) => {
+    const schema = parsed(parseProtobuf, `${head} message M { ${field} }`);
+    expect([shown(schema, `00${hex}`), encoded(schema, json)]).toEqual([json, `00${hex}`]);
+  });
+
+  test('a field of an edition can be required', () => {
+    const file = 'edition = "2023"; message M { int32 a = 1 [features.field_presence = LEGACY_REQUIRED]; }';
+    expect(() => encode(parsed(parseProtobuf, file), '{}')).toThrow('a is missing');
+  });
+
   test('a Value of no kind is shown as null', () => {
     expect(shown(proto('@Value a = 1;'), '000a00')).toBe('{"a":null}');
     expect(shown(proto('@Struct a = 1;'), '000a050a030a016b')).toBe('{"a":{"k":null}}');

@@ -8,7 +8,7 @@ import { Token } from '../../../../common/json/json-scanner.ts';
 import { invalidValue } from '../../errors.ts';
 import { endMap, writeFloat, writeInteger, writeQuoted, writeString } from '../bytes/json-output.ts';
 import type { Output } from '../bytes/output.ts';
-import { MAX_MESSAGE_DEPTH, typeOfUrl, UNKNOWN_FIELDS, WireType } from './fields.ts';
+import { MAX_MESSAGE_DEPTH, UNKNOWN_FIELDS, WireType } from './fields.ts';
 import {
   type EnumPlan,
   type FieldPlan,
@@ -16,7 +16,7 @@ import {
   isPackable,
   type MessagePlan,
   messagePlanOf,
-  planOf,
+  planOfUrl,
   type ValuePlan,
 } from './plan.ts';
 import { TEXT_TYPES, writeTimestamp } from './well-known.ts';
@@ -39,7 +39,7 @@ export class Decoder {
     const known = isCanonical(all) ? all : canonical(all);
     const unknown = known === all ? undefined : unknownBytes(all);
     if (plan.wellKnown !== undefined) {
-      if (unknown !== undefined) throw invalidValue(`a ${plan.type.name} has unknown fields`);
+      if (unknown !== undefined) throw invalidValue(`a ${plan.name} has unknown fields`);
       this.#wellKnown(plan, known, depth);
       return;
     }
@@ -169,7 +169,7 @@ export class Decoder {
 
   #wellKnown(plan: MessagePlan, known: readonly WireField[], depth: number): void {
     if (plan.wellKnown === 'Timestamp') this.#timestamp(plan, known);
-    else if (TEXT_TYPES.has(plan.type.name)) this.#textType(plan, known, depth);
+    else if (TEXT_TYPES.has(plan.name)) this.#textType(plan, known, depth);
     else if (plan.wellKnown === 'Any') this.#any(plan, known, depth);
     else if (plan.wellKnown === 'Value') this.#jsonValue(plan, known, depth);
     else this.#fieldByNumber(plan, 1, known, depth);
@@ -183,14 +183,14 @@ export class Decoder {
   }
 
   #textType(plan: MessagePlan, known: readonly WireField[], depth: number): void {
-    const textType = TEXT_TYPES.get(plan.type.name)!;
+    const textType = TEXT_TYPES.get(plan.name)!;
     const values = plan.fields.slice(0, 2).map(({ number }) => this.#parsedField(plan, number, known, depth));
     const text = textType.print(values[0], values[1]);
     // Check that the text parses back to the same value. Some values have no text form: `nanos` can be out of range,
     // and a FieldMask path can contain uppercase letters.
     const plain = (each: unknown) => (Array.isArray(each) ? each : Number(each));
     if (JSON.stringify(textType.parse(text)?.map(plain)) !== JSON.stringify(values.map(plain))) {
-      throw invalidValue(`invalid ${plan.type.name} value`);
+      throw invalidValue(`invalid ${plan.name} value`);
     }
     this.#output.copy(Buffer.from(JSON.stringify(text)));
   }
@@ -206,16 +206,15 @@ export class Decoder {
     if (typeof url !== 'string') throw invalidValue('the type URL of an Any is not a string');
     output.copy(Buffer.from(`{"@type":${JSON.stringify(url)}`));
 
-    const type = typeOfUrl(plan.type, url);
+    const inner = planOfUrl(plan, url);
     // An `Any` usually holds a type that the schema does not import, so none of its fields are known.
-    if (type === undefined) {
+    if (inner === undefined) {
       output.ascii(`,"${UNKNOWN_FIELDS}":`);
       this.#fieldByNumber(plan, 2, known, depth);
       output.byte(Token.END_BRACE);
       return;
     }
 
-    const inner = planOf(type);
     const parts = known.filter(({ number }) => number === 2);
     if (inner.wellKnown !== undefined) output.ascii(',"value":');
     const start = output.length;
@@ -269,7 +268,7 @@ function isCanonical(all: readonly WireField[]): boolean {
 
 /** Returns the known fields in order. A field of a oneof replaces all earlier ones, unless they are the same field. */
 function canonical(all: readonly WireField[]): WireField[] {
-  const lastOf = new Map<protobuf.OneOf, FieldPlan | null>();
+  const lastOf = new Map<number, FieldPlan | null>();
   const kept = all.toReversed().filter(({ field }) => {
     if (field?.oneof === undefined) return field !== undefined;
     const isKept = !lastOf.has(field.oneof) || lastOf.get(field.oneof) === field;

@@ -168,7 +168,9 @@ function describeMessage(type: protobuf.Type, table: OptionTable): MessageDescri
   const indexes = new Map(oneofs.flatMap(({ oneof }, index) => oneof.map((name) => [name, index] as const)));
 
   const entries: MessageDescriptor[] = [];
-  const field = type.fieldsArray.map((each): FieldDescriptor => {
+  // protobufjs also lists an extension among the fields of the message that it extends.
+  const declared = type.fieldsArray.filter((each) => each.declaringField === null);
+  const field = declared.map((each): FieldDescriptor => {
     const described = describeField(each, table, indexes.get(each.name));
     if (!(each instanceof protobuf.MapField)) return described;
 

@@ -9,7 +9,7 @@ import { JsonIndex, Kind, type Node, ROOT } from '../bytes/json-index.ts';
 import type { Output } from '../bytes/output.ts';
 import { firstRepeat } from '../bytes/repeats.ts';
 import { exactInteger, type FloatKind, floatAdvice, WELL_FORMED } from '../scalars.ts';
-import { INTEGERS, MAX_MESSAGE_DEPTH, typeOfUrl, UNKNOWN_FIELDS, WireType } from './fields.ts';
+import { INTEGERS, MAX_MESSAGE_DEPTH, UNKNOWN_FIELDS, WireType } from './fields.ts';
 import {
   type EnumPlan,
   type FieldPlan,
@@ -17,7 +17,7 @@ import {
   type IntegerPlan,
   type MessagePlan,
   messagePlanOf,
-  planOf,
+  planOfUrl,
   type ValuePlan,
 } from './plan.ts';
 import { parseTimestamp, TEXT_TYPES, TIMESTAMP_ADVICE } from './well-known.ts';
@@ -91,7 +91,7 @@ class Encoder {
       found = plan.names.indexOf(json, name, found + 1);
       if (found < 0) {
         if (unknown !== undefined || json.text(name) !== UNKNOWN_FIELDS) {
-          throw new Mismatch(`is not a field of ${plan.type.name}`, json.text(name));
+          throw new Mismatch(`is not a field of ${plan.name}`, json.text(name));
         }
         unknown = name + 1;
         continue;
@@ -122,7 +122,7 @@ class Encoder {
     // A repeated property that is null or unknown is not in the list.
     if (all.length < json.size(object)) json.properties(object);
 
-    const names = new Map<FieldPlan | protobuf.OneOf, Node>();
+    const names = new Map<FieldPlan | number, Node>();
     for (const { field, name } of all) {
       const other = names.get(field.oneof ?? field);
       if (other !== undefined) throw new Mismatch(`cannot be set together with ${json.text(other)}`, json.text(name));
@@ -141,7 +141,7 @@ class Encoder {
   }
 
   #textType(plan: MessagePlan, node: Node, depth: number): void {
-    const textType = TEXT_TYPES.get(plan.type.name)!;
+    const textType = TEXT_TYPES.get(plan.name)!;
     const values = this.#json.kind(node) === Kind.STRING ? textType.parse(this.#json.text(node)) : undefined;
     if (values === undefined) mustBe(textType.advice);
     for (const [index, value] of values.entries()) {
@@ -162,8 +162,7 @@ class Encoder {
     if (url !== '') this.#field(fieldOf(plan, 1), typeUrl, depth);
     const tagStart = this.#output.length;
     const start = this.#open(2);
-    const type = typeOfUrl(plan.type, url);
-    const inner = type && planOf(type);
+    const inner = planOfUrl(plan, url);
     const onlyOther = (name: string) => (properties.size === 2 ? properties.get(name) : undefined);
     if (inner === undefined) {
       // A type that the schema lacks can be given only as bytes.
@@ -181,10 +180,10 @@ class Encoder {
     if (this.#close(start) === 0) this.#output.length = tagStart;
   }
 
-  #unknown({ type, byNumber }: MessagePlan, node: Node): void {
+  #unknown({ name, byNumber }: MessagePlan, node: Node): void {
     const bytes = this.#bytesOf(node);
     if (bytes === undefined || !hasOnlyUnknownFields(bytes, byNumber)) {
-      throw new Mismatch(`must be base64 of fields that ${type.name} does not declare`, UNKNOWN_FIELDS);
+      throw new Mismatch(`must be base64 of fields that ${name} does not declare`, UNKNOWN_FIELDS);
     }
     this.#output.copy(bytes);
   }

@@ -29,22 +29,3 @@ export function isInteger(type: string): type is keyof typeof INTEGERS {
 export function wireTypeOf(scalar: string): number {
   return Reflect.get(protobuf.types.basic, scalar) ?? WireType.LEN;
 }
-
-export function jsonNameOf(field: protobuf.Field): string {
-  return field.declaringField === null ? field.jsonName : `[${field.declaringField.fullName.slice(1)}]`;
-}
-
-/** The name in the `.proto` file. An extension has its JSON name, because its declared name need not be unique. */
-export function declaredNameOf(field: protobuf.Field): string {
-  return field.declaringField === null ? field.name : jsonNameOf(field);
-}
-
-/** Resolves the type URL of an `Any` to its message type. Returns undefined if the schema has no such message. */
-export function typeOfUrl(any: protobuf.Type, url: string): protobuf.Type | undefined {
-  const fullName = `.${url.slice(url.lastIndexOf('/') + 1)}`;
-  let found: protobuf.ReflectionObject | null = any.root;
-  for (const name of fullName.split('.').slice(1)) {
-    found = found instanceof protobuf.Namespace || found instanceof protobuf.Type ? found.get(name) : null;
-  }
-  return found instanceof protobuf.Type ? found : undefined;
-}

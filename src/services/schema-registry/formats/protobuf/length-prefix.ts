@@ -1,5 +1,6 @@
 /** A message that follows its length as a varint, as Java's `writeDelimitedTo` writes it. */
 import protobuf from 'protobufjs';
+import { uvarintSize } from '../../../../../protocol/wire/writer.ts';
 import type { Frame } from '../format.ts';
 import { WireType } from './fields.ts';
 import type { MessagePlan } from './plan.ts';
@@ -23,17 +24,19 @@ export function lengthPrefixFrame({ byNumber }: MessagePlan): Frame {
     name: 'length-prefix',
     header: (dataBytes) => protobuf.Writer.create().uint32(dataBytes).finish(),
     dataStart(bytes, start, end, isExpected) {
+      let last = start;
+      while (last < end && bytes[last]! >= 0x80) last++;
       const whole = { bytes, start, end };
-      if (start === end || aimed(reader, whole).uint32() !== end - reader.pos) return start;
+      const data = { bytes, start: last + 1, end };
+      const isLength = last < end && uvarintSize(end - data.start) === data.start - start;
+      if (!isLength || aimed(reader, whole).uint32() !== end - data.start) return start;
+
       // The first tag of a message can equal the length of the rest, so the better fit decides.
-      const data = { bytes, start: reader.pos, end };
       return isExpected || fitOf(data) > fitOf(whole) ? data.start : start;
     },
   };
 }
 
 function hasDeclaredWireType({ field, wireType }: WireField): boolean {
-  if (field === undefined) return true;
-  const isList = field.isRepeated || field.key !== undefined;
-  return wireType === field.value.wireType || (isList && wireType === WireType.LEN);
+  return field === undefined || wireType === field.value.wireType || (field.isRepeated && wireType === WireType.LEN);
 }

@@ -154,8 +154,8 @@ export class OptionCodec {
       const member = { name, field, type: types.get(field.typeName ?? '') };
       members.set(name, member).set(field.number!, member);
     };
-    for (const { extensions, declarations } of this.#linkers.toReversed()) {
-      for (const [name, field] of extensions.get(fullName) ?? []) add(`[${name.slice(1)}]`, field, declarations);
+    for (const { declarations } of this.#linkers.toReversed()) {
+      for (const each of declarations.get(fullName)?.extensions ?? []) add(each.extension, each.field, declarations);
     }
     // protobufjs uses camel case for the fields in Protobuf's standard files.
     const isStandard = fullName.startsWith('.google.protobuf.');

@@ -4,14 +4,6 @@ import { invalidSchema, messageOf } from '../../errors.ts';
 import { describe, type FileDescriptor } from './descriptor.ts';
 import { type Option, Tokens } from './tokens.ts';
 
-export interface ProtoFile {
-  readonly descriptor: FileDescriptor;
-  /** The file's messages and enums as protobufjs objects, for encoding and decoding. */
-  readonly types: readonly protobuf.ReflectionObject[];
-  /** The objects of `descriptor.extension`. */
-  readonly extensions?: readonly protobuf.Field[];
-}
-
 interface Statement {
   /** The statement's text, without comments. */
   readonly text: string;
@@ -22,7 +14,7 @@ interface Statement {
 const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
 const MAX_CONTEXT_LENGTH = 2000;
 
-export function parseFile(text: string): ProtoFile {
+export function parseFile(text: string): FileDescriptor {
   const { statements: all, fileOptions, table } = statementsOf(new Tokens(text));
   const context = all.flatMap((each) => (CONTEXT.test(each.text) ? each.text.replace(/\s+/g, ' ') : [])).join('');
   if (context.length > MAX_CONTEXT_LENGTH) {
@@ -35,8 +27,6 @@ export function parseFile(text: string): ProtoFile {
   const weakDependency: number[] = [];
   const head = parse({ text: '', line: 1 });
   const { messageType, enumType, service, extension } = describe([]);
-  const types: protobuf.ReflectionObject[] = [];
-  const extensions: protobuf.Field[] = [];
 
   for (const statement of all.filter((each) => !CONTEXT.test(each.text))) {
     const { space, imports, weakImports } = parse(statement);
@@ -49,12 +39,10 @@ export function parseFile(text: string): ProtoFile {
     enumType.push(...described.enumType);
     service.push(...described.service);
     extension.push(...described.extension);
-    types.push(...space.nestedArray.filter((each) => each instanceof protobuf.Type || each instanceof protobuf.Enum));
-    extensions.push(...space.nestedArray.filter((each) => each instanceof protobuf.Field));
   }
 
   const [, keyword, version] = /\b(syntax|edition) ?= ?["'](\w+)/.exec(context) ?? [];
-  const descriptor = {
+  return {
     package: head.package,
     syntax: keyword === 'edition' ? 'editions' : (version ?? 'proto2'),
     edition: keyword === 'edition' ? `EDITION_${version}` : undefined,
@@ -67,7 +55,6 @@ export function parseFile(text: string): ProtoFile {
     service,
     extension,
   };
-  return { descriptor, types, extensions };
 }
 
 function parseStatement(context: string, { text, line }: Statement) {
@@ -118,7 +105,7 @@ function statementText(tokens: Tokens, table: Option[][]): string {
 }
 
 /**
- * Adds an option to a table and returns the text to pass to protobufjs. Standard options such as `packed` are passed
+ * Adds an option to a table and returns the text to pass to protobufjs. Standard options such as `allow_alias` are passed
  * through, because protobufjs needs them.
  */
 function readOption(tokens: Tokens, table: Option[][], separator: string, isOfFile: boolean): string {

@@ -1,10 +1,10 @@
 import protobuf from 'protobufjs';
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
-import { invalidValue } from '../../errors.ts';
+import { invalidValue, RegistryError } from '../../errors.ts';
 import type { PlainUse } from '../../wire.ts';
 import { indexing } from '../bytes/json-index.ts';
-import type { Output } from '../bytes/output.ts';
 import type { Decode, Encode, Frame, Incompatibility, ParsedSchema, Source, ValueType } from '../format.ts';
+import { type Output, ValueTooLargeError } from '../bytes/output.ts';
 import { protobufProblems } from './compatibility.ts';
 import { Decoder } from './decode.ts';
 import { camelCase, type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
@@ -34,10 +34,10 @@ export function parseProtobuf({ text: given, references }: Source): ParsedSchema
 }
 
 function linked(text: string, references: Source['references']) {
-  const parsed = parseFile(text);
+  const file = parseFile(text);
   const linker = new Linker(references);
-  linker.link(parsed);
-  return { file: parsed.descriptor, linker };
+  linker.link(file);
+  return { file, linker };
 }
 
 /**
@@ -59,12 +59,6 @@ function withEntriesLast(message: MessageDescriptor): MessageDescriptor {
   return { ...message, nestedType: nested.sort((a, b) => Number(isMapEntry(a)) - Number(isMapEntry(b))) };
 }
 
-interface MessageType {
-  /** The fully qualified name. */
-  readonly name: string;
-  readonly plan: MessagePlan;
-}
-
 /** A parsed Protobuf schema: a file descriptor and the declarations that its type names resolve to. */
 class ProtobufSchema implements ParsedSchema {
   readonly text: string;
@@ -73,19 +67,16 @@ class ProtobufSchema implements ParsedSchema {
   readonly declarations: Linker['declarations'];
   readonly #missingImports: ReadonlySet<string>;
   readonly #skippedOptions: readonly string[];
-  readonly #root: protobuf.Root;
-  readonly #types = new Map<MessageDescriptor, MessageType>();
+  readonly #plans = new Map<MessageDescriptor, MessagePlan>();
   #hasRenamedFields: boolean | undefined;
 
   constructor(text: string, file: FileDescriptor, linker: Linker, skippedOptions: readonly string[], identity: string) {
-    const { declarations, root, missing } = linker;
     this.text = text;
     this.identity = identity;
     this.file = file;
-    this.declarations = declarations;
-    this.#missingImports = missing;
+    this.declarations = linker.declarations;
+    this.#missingImports = linker.missing;
     this.#skippedOptions = skippedOptions;
-    this.#root = root;
   }
 
   normalized() {
@@ -115,7 +106,7 @@ class ProtobufSchema implements ParsedSchema {
   plainMessageType(given: string | undefined): string {
     const names = (this.file.messageType ?? []).map(({ name }) => `${scopeOf(this.file)}.${name}`.slice(1));
     if (!given && names.length > 1) throw invalidValue(`name one of the schema's message types: ${names.join(', ')}`);
-    return this.#message(given).name;
+    return this.#message(given).plan.fullName;
   }
 
   frame(message: string | undefined): Frame {
@@ -134,19 +125,20 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   #decoder(decoder: Decoder, plain: PlainUse | undefined): Decode {
-    if (plain !== undefined) {
-      const { name, plan } = this.#message(plain.message);
-      return (bytes, start, end) => {
-        decoder.message(plan, { bytes, start, end }, 0);
-        return name;
-      };
-    }
-
+    const plainPlan = plain && this.#message(plain.message).plan;
     const reader = protobuf.Reader.create(Buffer.alloc(0));
     return (bytes, start, end) => {
-      const { name, plan } = this.#typeAt(this.#readPath(reader, { bytes, start, end }));
-      decoder.message(plan, { bytes, start: reader.pos, end }, 0);
-      return name;
+      const whole = { bytes, start, end };
+      try {
+        aimed(reader, whole);
+        const plan = plainPlan ?? this.#planAt(this.#readPath(reader, whole));
+        decoder.message(plan, { bytes, start: reader.pos, end }, 0);
+        return plan.fullName;
+      } catch (cause) {
+        if (cause instanceof RegistryError || cause instanceof ValueTooLargeError) throw cause;
+        // The reader's own messages have positions in the whole batch.
+        throw invalidValue('it is not valid Protobuf', cause);
+      }
     };
   }
 
@@ -155,9 +147,8 @@ class ProtobufSchema implements ParsedSchema {
    * outermost first, and leaves the reader at the payload. If the count is 0, or the prefix is invalid or absent (as in
    * data from `@kafkajs/confluent-schema-registry`), the first message type is used.
    */
-  #readPath(reader: protobuf.Reader, span: Span): MessageDescriptor[] {
+  #readPath(reader: protobuf.Reader, { bytes, start }: Span): MessageDescriptor[] {
     const next = (): number => (reader.pos < reader.len ? reader.sint32() : -1);
-    aimed(reader, span);
     const count = next();
     const path: MessageDescriptor[] = [];
     while (path.length < count) {
@@ -167,7 +158,7 @@ class ProtobufSchema implements ParsedSchema {
     }
     if (count > 0 && path.length === count) return path;
 
-    if (count !== 0 || span.bytes[span.start] !== 0) reader.pos = span.start;
+    if (count !== 0 || bytes[start] !== 0) reader.pos = start;
     const first = this.file.messageType?.[0];
     if (first === undefined) throw invalidValue('the schema has no message');
     return [first];
@@ -187,7 +178,7 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   /** Finds a message type by its name, with the prefix that identifies it in an encoded value. */
-  #message(given: string | undefined): MessageType & { prefix: number[] } {
+  #message(given: string | undefined): { plan: MessagePlan; prefix: number[] } {
     const message = given || (this.file.messageType?.[0]?.name ?? '');
     const scope = scopeOf(this.file);
     const local = `.${message}`.startsWith(`${scope}.`) ? message.slice(scope.length) : message;
@@ -199,14 +190,13 @@ class ProtobufSchema implements ParsedSchema {
       path.push(messages[index]!);
       return index;
     });
-    return { ...this.#typeAt(path), prefix: indexes.join() === '0' ? [0] : [indexes.length, ...indexes] };
+    return { plan: this.#planAt(path), prefix: indexes.join() === '0' ? [0] : [indexes.length, ...indexes] };
   }
 
-  #typeAt(path: readonly MessageDescriptor[]): MessageType {
-    return getOrInsert(this.#types, path.at(-1)!, () => {
+  #planAt(path: readonly MessageDescriptor[]): MessagePlan {
+    return getOrInsert(this.#plans, path.at(-1)!, () => {
       const fullName = [scopeOf(this.file), ...path.map(({ name }) => name)].join('.');
-      this.#root.resolveAll();
-      return { name: fullName.slice(1), plan: planOf(this.#root.lookupType(fullName)) };
+      return planOf(this.declarations.get(fullName)!);
     });
   }
 }

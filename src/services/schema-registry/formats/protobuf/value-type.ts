@@ -23,12 +23,12 @@ export function messageType(plan: MessagePlan): ValueType {
 
 function fieldType(field: FieldPlan | undefined): ValueType {
   if (field === undefined) return UNTYPED;
-  const { value, key, isRepeated, isRequired } = field;
+  const { value, isRepeated, isRequired } = field;
   const item =
     value.kind === 'message'
       ? messageType(messagePlanOf(value))
       : { ...UNTYPED, kinds: [KINDS[value.kind] ?? value.kind] };
-  const type = isRepeated || key !== undefined ? { ...UNTYPED, child: () => item } : item;
+  const type = isRepeated ? { ...UNTYPED, child: () => item } : item;
   // In Protobuf's JSON mapping, null leaves a field unset.
   return isRequired ? type : { ...type, kinds: [...type.kinds, 'null'] };
 }

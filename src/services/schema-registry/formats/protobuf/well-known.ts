@@ -1,9 +1,9 @@
 /** The `google.protobuf` well-known types that have a special JSON representation. */
-import type protobuf from 'protobufjs';
 import { parseInstant } from '../../../../client/consume/iso-time.ts';
 import { invalidValue } from '../../errors.ts';
 import { writeDateTime, writeFraction } from '../bytes/json-output.ts';
 import type { Output } from '../bytes/output.ts';
+import type { Declaration } from './link.ts';
 
 /** A well-known type whose JSON representation is a string. `Timestamp` is so common that it has faster functions. */
 interface TextType {
@@ -78,15 +78,8 @@ export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextTyp
 const WRAPPER = /^(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)Value)$/;
 const OTHERS = ['Timestamp', 'Value', 'NullValue', 'Any'];
 
-/**
- * Returns the unqualified name of a well-known type, or undefined for other types. It does not use protobufjs's
- * `fullName`, which would build a long string for every value.
- */
-export function wellKnownName(type: protobuf.ReflectionObject | null): string | undefined {
-  const google = type?.parent?.parent;
-  if (type?.parent?.name !== 'protobuf' || google?.name !== 'google' || google.parent?.parent !== null) {
-    return undefined;
-  }
-  const { name } = type;
+/** Returns the unqualified name of a well-known type, or undefined for other types. */
+export function wellKnownName(type: Declaration | undefined): string | undefined {
+  const name = /^\.google\.protobuf\.(\w+)$/.exec(type?.fullName ?? '')?.[1] ?? '';
   return TEXT_TYPES.has(name) || WRAPPER.test(name) || OTHERS.includes(name) ? name : undefined;
 }
