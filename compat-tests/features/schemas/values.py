@@ -1,11 +1,12 @@
 """
 HTTP_URL COUNT SEED: Confluent's serializers encode COUNT random values per format, with a new random schema for each batch.
 Samsa must show each as the JSON that is computed here, and encode what it has shown to the same bytes. It must also encode the
-reference's own JSON to these bytes.
+reference's own JSON to these bytes. Without their schema ID, it must read them alike with and without their format's framing, and write that framing.
 """
 import base64
 import datetime
 import decimal
+import io
 import json
 import math
 import random
@@ -20,7 +21,8 @@ from confluent_kafka.schema_registry.avro import AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from google.protobuf import any_pb2, descriptor_pb2, descriptor_pool, json_format, message_factory
+from fastavro.schema import fingerprint, to_parsing_canonical_form
+from google.protobuf import any_pb2, descriptor_pb2, descriptor_pool, json_format, message_factory, proto
 from google.protobuf import duration_pb2, field_mask_pb2, struct_pb2, timestamp_pb2, wrappers_pb2
 
 url, count, seed = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
@@ -32,10 +34,10 @@ EPOCH = datetime.datetime(1970, 1, 1)
 FIRST_SECOND, LAST_SECOND = -62135596800, 253402300799
 
 
-def samsa(path, body=None):
+def samsa(path, body=None, method=None):
     data = body.encode() if isinstance(body, str) else body and json.dumps(body).encode()
     try:
-        with urllib.request.urlopen(urllib.request.Request(url + path, data, {"content-type": "application/json"})) as response:
+        with urllib.request.urlopen(urllib.request.Request(url + path, data, {"content-type": "application/json"}, method=method)) as response:
             return json.load(response)
     except urllib.error.HTTPError as error:
         raise AssertionError(f"{error.read().decode()} for {str(body)[:2000]}") from None
@@ -166,6 +168,11 @@ class Avro:
         datum, expected = self.value(self.schema)
         # With every branch named, a value that has bytes looks like Avro's own JSON encoding, which Samsa refuses.
         return self.serializer(datum, context), None if self.has_bytes else json.dumps(expected), lambda shown: self.matches(json.loads(shown), expected)
+
+    def plain(self, data):
+        """The name of the framing, and the data without its schema ID: with the framing, and without."""
+        mark = bytes.fromhex(fingerprint(to_parsing_canonical_form(self.schema), "CRC-64-AVRO"))
+        return "single-object", b"\xc3\x01" + mark + data[5:], data[5:]
 
     def matches(self, shown, expected):
         if isinstance(expected, Branch):
@@ -312,6 +319,12 @@ class Protobuf:
         matches = lambda shown: self.canonical(json_format.Parse(shown, self.type())) == self.canonical(message)
         return self.serializer(message, context), json_format.MessageToJson(message, indent=None), matches
 
+    def plain(self, data):
+        framed = io.BytesIO()
+        proto.serialize_length_prefixed(self.type.FromString(data[6:]), framed)
+        # The entries of a map may have changed their order, but not their length.
+        return "length-prefix", framed.getvalue()[: framed.tell() - len(data[6:])] + data[6:], data[6:]
+
     @staticmethod
     def canonical(message):
         return message.SerializeToString(deterministic=True)
@@ -349,9 +362,25 @@ def consume(topic, offset, query):
     return messages
 
 
+def check_framing(schema, subject, topic, offset, samples, decoded):
+    names, framed, bare = zip(*[schema.plain(data) for data, _, _ in samples])
+    samsa(f"/config/{topic}-value", {"plainSchema": {"subject": subject, "message": decoded[0]["valueSchema"].get("message", "")}}, "PUT")
+    records = [{"value": each["value"]} for each in decoded]
+    samsa("/produce", {"topic": topic, "records": records, "valueSchema": {"subject": subject, "framing": names[0]}})
+    samsa("/produce", {"topic": topic, "records": [{"value": {"base64": b64(data)}} for data in bare]})
+
+    written = [base64.b64decode(each["value"]["base64"]) for each in consume(topic, offset, "format=base64")]
+    assert written == list(framed), f"another framing was written for {schema.request}"
+    for start, stored, framing in [(offset, framed, names[0]), (offset + BATCH, bare, None)]:
+        for data, message, expected in zip(stored, consume(topic, start, "decode=true"), decoded):
+            found = message["value"], message.get("valueSchema", {}).get("framing")
+            assert found == (expected["value"], framing), f"{data.hex()} is shown as {found} for {schema.request}"
+
+
 def check(make):
     topic, offset = f"values-{make.__name__}-{seed}", 0
     samsa("/topics", {"name": topic, "partitions": 1})
+    samsa("/topics", {"name": f"{topic}-plain", "partitions": 1})
     for batch in range(count // BATCH):
         schema = make()
         schema_id = samsa(f"/subjects/{topic}-{batch}-value/versions", schema.request)["id"]
@@ -371,6 +400,8 @@ def check(make):
             assert again == data, f"what was shown is encoded as {again.hex()}{about}"
             is_same = of_own == data or (make is Protobuf and schema.same(of_own, data))
             assert is_same, f"the reference's JSON is encoded as {of_own.hex()}{about}"
+        if make is not Json:
+            check_framing(schema, f"{topic}-{batch}-value", f"{topic}-plain", 2 * BATCH * batch, samples, decoded)
         offset += 3 * BATCH
     print(f"# {make.__name__}: {offset // 3} values, seed {seed}")
 

@@ -1,25 +1,18 @@
 /** A message that follows its length as a varint, as Java's `writeDelimitedTo` writes it. */
 import protobuf from 'protobufjs';
 import { uvarintSize } from '../../../../../protocol/wire/writer.ts';
+import { Output, ValueTooLargeError } from '../bytes/output.ts';
 import type { Frame } from '../format.ts';
-import { WireType } from './fields.ts';
+import { Decoder } from './decode.ts';
+import { UNKNOWN_FIELDS } from './fields.ts';
 import type { MessagePlan } from './plan.ts';
-import { aimed, type Span, type WireField, wireFields } from './wire-fields.ts';
+import { aimed, type Span } from './wire-fields.ts';
 
-const Fit = { INVALID: 0, HAS_UNKNOWN_FIELDS: 1, EXACT: 2 } as const;
+/** Bytes that decode to this much JSON are a message, so a trial need not read on. */
+const MAX_TRIAL_BYTES = 16 * 1024;
 
-export function lengthPrefixFrame({ byNumber }: MessagePlan): Frame {
+export function lengthPrefixFrame(plan: MessagePlan): Frame {
   const reader = protobuf.Reader.create(Buffer.alloc(0));
-  const fitOf = (span: Span): number => {
-    try {
-      const all = wireFields(reader, span, byNumber);
-      if (!all.every(hasDeclaredWireType)) return Fit.INVALID;
-      return all.every(({ field }) => field !== undefined) ? Fit.EXACT : Fit.HAS_UNKNOWN_FIELDS;
-    } catch {
-      return Fit.INVALID;
-    }
-  };
-
   return {
     name: 'length-prefix',
     header: (dataBytes) => protobuf.Writer.create().uint32(dataBytes).finish(),
@@ -32,11 +25,19 @@ export function lengthPrefixFrame({ byNumber }: MessagePlan): Frame {
       if (!isLength || aimed(reader, whole).uint32() !== end - data.start) return start;
 
       // The first tag of a message can equal the length of the rest, so the better fit decides.
-      return isExpected || fitOf(data) > fitOf(whole) ? data.start : start;
+      const fit = isExpected ? 'invalid' : fitOf(plan, whole);
+      return fit === 'invalid' || (fit === 'unknownFields' && fitOf(plan, data) === 'exact') ? data.start : start;
     },
   };
 }
 
-function hasDeclaredWireType({ field, wireType }: WireField): boolean {
-  return field === undefined || wireType === field.value.wireType || (field.isRepeated && wireType === WireType.LEN);
+function fitOf(plan: MessagePlan, span: Span): 'invalid' | 'unknownFields' | 'exact' {
+  const output = new Output();
+  output.limitTo(MAX_TRIAL_BYTES);
+  try {
+    new Decoder(output, false).message(plan, span, 0);
+  } catch (failure) {
+    if (!(failure instanceof ValueTooLargeError)) return 'invalid';
+  }
+  return output.bytes.includes(`"${UNKNOWN_FIELDS}":`) ? 'unknownFields' : 'exact';
 }
