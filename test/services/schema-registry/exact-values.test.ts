@@ -417,6 +417,7 @@ describe('Protobuf', () => {
   test.each([
     ['string a = 1;', '0a01ff'],
     ['string a = 1;', '0801'],
+    ['oneof o { string a = 1; int32 b = 2; }', '08011002'],
     ['@Value a = 1;', '0a0911000000000000f87f'],
     ['@Int32Value a = 1;', '0a021001'],
     ['@Timestamp a = 1;', '0a06108094ebdc03'],

@@ -20,7 +20,7 @@ import {
   type ValuePlan,
 } from './plan.ts';
 import { TEXT_TYPES, writeTimestamp } from './well-known.ts';
-import { aimed, merged, type Span, type WireField, wireFields } from './wire-fields.ts';
+import { aimed, checkWireType, merged, type Span, type WireField, wireFields } from './wire-fields.ts';
 
 /** Decodes Protobuf messages, including the well-known types, to JSON text. */
 export class Decoder {
@@ -269,8 +269,10 @@ function isCanonical(all: readonly WireField[]): boolean {
 /** Returns the known fields in order. A field of a oneof replaces all earlier ones, unless they are the same field. */
 function canonical(all: readonly WireField[]): WireField[] {
   const lastOf = new Map<number, FieldPlan | null>();
-  const kept = all.toReversed().filter(({ field }) => {
+  const kept = all.toReversed().filter((each) => {
+    const { field } = each;
     if (field?.oneof === undefined) return field !== undefined;
+    checkWireType(each, field.value);
     const isKept = !lastOf.has(field.oneof) || lastOf.get(field.oneof) === field;
     lastOf.set(field.oneof, isKept ? field : null);
     return isKept;

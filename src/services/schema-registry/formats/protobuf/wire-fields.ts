@@ -66,15 +66,15 @@ export function wireFields(
  * Combines the occurrences of a singular field, from `from` up to `to`, as the Protobuf specification requires: messages
  * are merged, and the last scalar value wins. If there are no occurrences, the result is the zero value.
  */
-export function merged({ kind, wireType }: ValuePlan, all: readonly WireField[], from: number, to: number): Span {
-  for (let at = from; at < to; at++) {
-    const each = all[at]!;
-    if (each.wireType !== wireType) {
-      throw invalidValue(`field ${each.number} has unexpected wire type ${each.wireType}`);
-    }
-  }
+export function merged(value: ValuePlan, all: readonly WireField[], from: number, to: number): Span {
+  const { kind, wireType } = value;
+  for (let at = from; at < to; at++) checkWireType(all[at]!, value);
   if (from === to) return kind === 'message' || wireType === WireType.LEN ? EMPTY : ZERO;
   return kind === 'message' && to - from > 1 ? concatenated(all.slice(from, to)) : all[to - 1]!;
+}
+
+export function checkWireType({ number, wireType }: WireField, value: ValuePlan): void {
+  if (wireType !== value.wireType) throw invalidValue(`field ${number} has unexpected wire type ${wireType}`);
 }
 
 function concatenated(spans: readonly Span[]): Span {
