@@ -7,10 +7,9 @@ import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { root } from '../../scripts/common/project.mjs';
 
-export type Internals = typeof import('./internals.ts');
+type Internals = typeof import('./internals.ts');
 
-/** @returns the bundle's path, for use in a worker, and its exports */
-export async function internals(): Promise<Internals & { file: string }> {
+export async function internals(): Promise<Internals> {
   const file = join(root, '.cache', 'bench', 'internals.mjs');
   await build({
     absWorkingDir: root,
@@ -23,7 +22,7 @@ export async function internals(): Promise<Internals & { file: string }> {
     packages: 'external',
     logLevel: 'warning',
   });
-  return { file, ...(await import(pathToFileURL(file).href)) };
+  return import(pathToFileURL(file).href);
 }
 
 export function median(numbers: number[]): number {

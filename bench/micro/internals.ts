@@ -18,7 +18,6 @@ export { defaultLogConfig } from '../../src/broker/log/log-config.ts';
 export { IndexCache } from '../../src/broker/log/segments/index-cache.ts';
 export { OpenFiles } from '../../src/broker/log/segments/open-files.ts';
 export { Segment } from '../../src/broker/log/segments/segment.ts';
-export { newRing, RingReader, RingWriter } from '../../src/common/collections/shared-ring.ts';
 export { TimerHeap } from '../../src/common/collections/timer-heap.ts';
 export { SystemClock } from '../../src/common/platform/clock.ts';
 export { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';

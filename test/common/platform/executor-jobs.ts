@@ -47,11 +47,17 @@ export const hold: Job<Int32Array, string> = {
   *run(latch) {
     Atomics.add(latch, 1, 1);
     Atomics.notify(latch, 1);
-    yield {
-      promise: async () => Atomics.waitAsync(latch, 0, 0).value,
-      block: () => void Atomics.wait(latch, 0, 0),
-    };
+    Atomics.wait(latch, 0, 0);
+    yield;
     return 'went on';
+  },
+};
+
+/** A job that sends its input to its caller, and returns the reply. */
+export const ask: Job<unknown, unknown> = {
+  name: 'ask',
+  *run(message) {
+    return yield { message };
   },
 };
 
@@ -109,4 +115,4 @@ export const errors: ErrorCodec<Plain> = {
   decode: ({ name, message }) => (name === 'RangeError' ? new RangeError(message) : new Error(message)),
 };
 
-if (!isMainThread) serveJobs([double, fail, die, eat, hold, flip, remember, priority, litter], errors);
+if (!isMainThread) serveJobs([ask, double, fail, die, eat, hold, flip, remember, priority, litter], errors);

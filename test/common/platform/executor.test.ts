@@ -10,7 +10,7 @@ import { type Executor, InlineExecutor } from '../../../src/common/platform/work
 import { WorkerExecutor, type WorkerExecutorOptions } from '../../../src/common/platform/workers/worker-executor.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { bundle } from '../../support/worker.ts';
-import { die, double, eat, errors, fail, flip, hold, litter, priority, remember } from './executor-jobs.ts';
+import { ask, die, double, eat, errors, fail, flip, hold, litter, priority, remember } from './executor-jobs.ts';
 
 let directory: string;
 let file: string;
@@ -62,13 +62,18 @@ describe.each<[string, () => Executor]>([
     expect(await executor.run(double, 4)).toBe(8);
   });
 
-  it('lets a job wait without blocking the event loop', async () => {
+  it("lets a job wait for its caller's reply without blocking the event loop", async () => {
     const executor = open();
-    const { words, open: openLatch, holding } = latch();
-    const held = executor.run(hold, words);
-    await holding(1);
-    openLatch();
-    expect(await held).toBe('went on');
+    const asked = Promise.withResolvers<unknown>();
+    const replied = Promise.withResolvers<string>();
+    const reply = (message: unknown) => {
+      asked.resolve(message);
+      return replied.promise;
+    };
+    const result = executor.run(ask, 'ready', { reply });
+    expect(await asked.promise).toBe('ready');
+    replied.resolve('go on');
+    expect(await result).toBe('go on');
   });
 
   it('does not start an aborted job, and rejects jobs after close()', async () => {

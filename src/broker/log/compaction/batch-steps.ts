@@ -10,7 +10,7 @@ import { DecompressedTooLargeError } from '../../../../protocol/records/compress
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
 import { freeMemory } from '../../../common/platform/free-memory.ts';
-import type { Wait } from '../../../common/platform/workers/executor.ts';
+import type { Pause } from '../../../common/platform/workers/executor.ts';
 import { expansionError, SHARED_THREAD_BYTES } from '../../../common/records/decompression.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { ObsoleteOffsets } from './obsolete-offsets.ts';
@@ -22,7 +22,7 @@ const RECORDS_PER_STEP = 256;
 /** Records of up to this total size need no step of their own to be decompressed, and are not worth freeing. */
 const SMALL_BODY_BYTES = 8 * 1024;
 
-export type Steps<T> = Generator<Wait | undefined, T>;
+export type Steps<T> = Generator<Pause, T>;
 
 export interface BatchLimits {
   /** `max.decompressed.message.bytes` */

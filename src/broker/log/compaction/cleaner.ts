@@ -1,30 +1,26 @@
 /**
  * Compacts one log: collects the latest offset of each key in the dirty section, writes new segments without obsolete
  * records, and replaces the old segments. This file handles the file I/O and the segment swap. The records themselves
- * are processed by a job (`compaction-job.ts`), which runs on a worker thread if one is available and exchanges data
- * with the main thread through two shared-memory ring buffers. Equivalent to Kafka's `Cleaner`.
+ * are processed by a job (`compaction-job.ts`), which runs on a worker thread if one is available. Equivalent to
+ * Kafka's `Cleaner`.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { nextIteration } from '../../../common/async/sleep.ts';
-import { ChannelClosed, ChannelReader, ChannelWriter, settled } from '../../../common/collections/shared-channel.ts';
-import { newRing } from '../../../common/collections/shared-ring.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
+import { freeMemory } from '../../../common/platform/free-memory.ts';
 import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { Segment } from '../segments/segment.ts';
-import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { type CompactableLog, CompactionAborted } from './compactable-log.ts';
-import {
-  type CompactionCommand,
-  type CompactionInput,
-  type CompactionResponse,
-  compactionJob,
-  type SegmentOptions,
-} from './compaction-job.ts';
+import type { CompactionCommand, Done, KeptBatches, SegmentOptions } from './compaction-job.ts';
+import { RunningJob } from './running-job.ts';
 
-/** The minimum ring buffer size. A smaller buffer would split each batch into too many chunks. */
-const MIN_RING_BYTES = 64 * 1024;
+/** The minimum size of a chunk. A smaller one would split each batch into too many. */
+const MIN_CHUNK_BYTES = 32 * 1024;
 /** Indexes store positions in 32 bits. */
 const MAX_SEGMENT_BYTES = 2 ** 31 - 1;
+const CONTINUE: CompactionCommand = { type: 'continue' };
+
+type Write = (kept: KeptBatches) => Promise<void>;
 
 export interface CleanerOptions {
   readonly clock: Clock;
@@ -33,7 +29,7 @@ export interface CleanerOptions {
   readonly mapBytes: number;
   /** `log.cleaner.io.buffer.load.factor`: the fraction of the offset map that may be filled. */
   readonly mapLoadFactor: number;
-  /** The combined size of the two ring buffers. */
+  /** The memory for two chunks of a segment: one that the job processes, and one that is being read. */
   readonly ioBytes: number;
   /**
    * Enforces the cleaner's I/O rate limit. Resolves once the limit allows another `bytes` bytes to be read or written.
@@ -74,38 +70,19 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
   await log.settled();
   check();
 
-  const { executor, mapBytes, mapLoadFactor, ioBytes, clock } = options;
-  const ringBytes = Math.max(ioBytes, MIN_RING_BYTES);
-  const input: CompactionInput = {
-    inbound: newRing(ringBytes),
-    outbound: newRing(ringBytes),
-    permits: newRing(0),
+  const { executor, mapBytes, mapLoadFactor, clock } = options;
+  const job = new RunningJob(executor, {
     mapBytes,
     mapLoadFactor,
     startOffset: dirty.firstDirtyOffset,
     nowMs: options.nowMs ?? clock.now(),
     maxRecordBytes: log.config.maxDecompressedMessageBytes,
     maxBatchBytes: log.config.maxDecompressedBatchBytes,
-  };
-
-  const cleaning = new Cleaning(log, dirty, options, check, input);
-  let failure: unknown;
-  const job = executor
-    .run(compactionJob, input, { isLong: true })
-    .catch((error) => {
-      failure = error;
-    })
-    .finally(() => cleaning.close());
-
+  });
   try {
-    return await cleaning.run();
-  } catch (error) {
-    // A closed channel means that the job has exited. Wait for it, because the job's own error is the root cause.
-    if (error instanceof ChannelClosed) await job;
-    throw error instanceof ChannelClosed ? (failure ?? error) : error;
+    return await new Cleaning(log, dirty, options, job).run();
   } finally {
-    cleaning.close();
-    await job;
+    await job.stop();
   }
 }
 
@@ -114,27 +91,15 @@ class Cleaning {
   readonly #log: CompactableLog;
   readonly #dirty: DirtyPart;
   readonly #options: CleanerOptions;
-  readonly #checkLog: () => void;
-  readonly #toJob: ChannelWriter<CompactionCommand>;
-  readonly #fromJob: ChannelReader<CompactionResponse>;
-  readonly #permits: ChannelWriter<null>;
+  readonly #job: RunningJob;
   #readBytes = 0;
   #writtenBytes = 0;
 
-  constructor(
-    log: CompactableLog,
-    dirty: DirtyPart,
-    options: CleanerOptions,
-    checkLog: () => void,
-    { inbound, outbound, permits }: CompactionInput,
-  ) {
+  constructor(log: CompactableLog, dirty: DirtyPart, options: CleanerOptions, job: RunningJob) {
     this.#log = log;
     this.#dirty = dirty;
     this.#options = options;
-    this.#checkLog = checkLog;
-    this.#toJob = new ChannelWriter(inbound);
-    this.#fromJob = new ChannelReader(outbound);
-    this.#permits = new ChannelWriter(permits);
+    this.#job = job;
   }
 
   async run(): Promise<CleanResult> {
@@ -162,13 +127,6 @@ class Cleaning {
     return { endOffset, readBytes: this.#readBytes, writtenBytes: this.#writtenBytes };
   }
 
-  /** Closes the ring buffers, so that the job stops waiting and exits. */
-  close(): void {
-    this.#toJob.close();
-    this.#fromJob.close();
-    this.#permits.close();
-  }
-
   /**
    * Returns the cutoff time for tombstones in the legacy message formats (magic 0 and 1). They are removed from
    * segments last modified before this time.
@@ -184,30 +142,13 @@ class Cleaning {
    */
   async #index(): Promise<number> {
     const { firstDirtyOffset, firstUncleanableOffset } = this.#dirty;
-    let isFull = false;
-    const send = async (): Promise<void> => {
-      for (const segment of this.#log.segments(firstDirtyOffset, firstUncleanableOffset)) {
-        const position = await segment.startFor(firstDirtyOffset);
-        await this.#send(segment, position, () => isFull);
-        if (isFull) break;
-        const latestOffset = Math.min(this.#log.endOf(segment), firstUncleanableOffset) - 1;
-        await this.#command({ type: 'indexed-to', latestOffset });
-      }
-      await this.#command({ type: 'end-of-index' });
-    };
     let latestOffset = -1;
-    const receive = async (): Promise<void> => {
-      for (;;) {
-        const response = await this.#response();
-        if (response.type === 'full') isFull = true;
-        else if (response.type === 'large-begin') await this.#permitLargeBatch();
-        else if (response.type === 'index') {
-          ({ latestOffset } = response);
-          return;
-        }
-      }
-    };
-    await this.#together(send(), receive());
+    for (const segment of this.#log.segments(firstDirtyOffset, firstUncleanableOffset)) {
+      const done = await this.#send(segment, await segment.startFor(firstDirtyOffset));
+      if (done.isFull) return done.latestOffset;
+      latestOffset = Math.min(this.#log.endOf(segment), firstUncleanableOffset) - 1;
+      await this.#command({ type: 'indexed-to', latestOffset });
+    }
     return latestOffset;
   }
 
@@ -247,25 +188,23 @@ class Cleaning {
     let isWhole = false;
     try {
       let modifiedMs = 0;
-      const send = async (): Promise<void> => {
-        for (const segment of segments) {
-          modifiedMs = await segment.lastModifiedMs();
-          this.#check();
-          const highWatermark = await this.#log.flushedHighWatermark();
-          const isUnderReplicated = this.#options.isUnderReplicated?.() === true;
-          const options: SegmentOptions = {
-            highWatermark,
-            isUnderReplicated,
-            deleteRetentionMs: this.#log.config.deleteRetentionMs,
-            keepsLegacyTombstones: isUnderReplicated || modifiedMs > legacyHorizonMs,
-          };
+      const write = this.#writer(cleaned, segments[0]!);
+      for (const segment of segments) {
+        modifiedMs = await segment.lastModifiedMs();
+        this.#check();
+        const highWatermark = await this.#log.flushedHighWatermark();
+        const isUnderReplicated = this.#options.isUnderReplicated?.() === true;
+        const options: SegmentOptions = {
+          highWatermark,
+          isUnderReplicated,
+          deleteRetentionMs: this.#log.config.deleteRetentionMs,
+          keepsLegacyTombstones: isUnderReplicated || modifiedMs > legacyHorizonMs,
+        };
 
-          await this.#command({ type: 'segment', ...options });
-          await this.#send(segment, 0);
-        }
-        await this.#command({ type: 'end-of-group' });
-      };
-      await this.#together(send(), this.#receive(cleaned, segments[0]!));
+        await this.#command({ type: 'segment', ...options });
+        await this.#send(segment, 0, write);
+      }
+      await this.#command({ type: 'end-of-group' });
 
       for (const segment of cleaned) {
         segment.seal();
@@ -276,7 +215,7 @@ class Cleaning {
       }
 
       isWhole = true;
-      await this.#log.replace(cleaned, segments, this.#checkLog);
+      await this.#log.replace(cleaned, segments, this.#dirty.check);
     } catch (error) {
       // If the swap itself failed, keep the files so that the next startup can complete it. Ignore cleanup errors, so
       // that the original failure is reported.
@@ -287,112 +226,96 @@ class Cleaning {
   }
 
   /**
-   * Receives the retained records from the compaction job, and writes them to the last of the `cleaned` segments. A
-   * batch can grow when it is compressed again, so that segment may fill up. Another one is then added.
+   * Returns a function that writes retained batches to the last of the `cleaned` segments. A batch can grow when it is
+   * compressed again, so that segment may fill up. Another one is then added.
    */
-  async #receive(cleaned: Segment[], firstOld: Segment): Promise<void> {
+  #writer(cleaned: Segment[], firstOld: Segment): Write {
     const { maxSegmentBytes = MAX_SEGMENT_BYTES } = this.#options;
     let segment = cleaned[0]!;
-    let position = 0;
     let nextOffset = segment.baseOffset;
-    // An aborted transaction belongs in the index of the segment with its marker, which arrives after it.
-    const aborted: AbortedTransaction[] = [];
-    const stageAborted = (): void => {
-      for (const transaction of aborted.splice(0)) segment.stageAborted(transaction);
+    return async ({ bytes, batches, aborted }) => {
+      const { length } = bytes;
+      if (length === 0) return;
+      if (segment.sizeInBytes > 0 && segment.sizeInBytes + length > maxSegmentBytes) {
+        segment = await this.#log.newCleaned(firstOld, nextOffset);
+        cleaned.push(segment);
+      }
+
+      for (const transaction of aborted) segment.stageAborted(transaction);
+      for (let at = 0; at < batches.length; at += 3) {
+        segment.stage(batches[at]!, batches[at + 1]!, batches[at + 2]!, this.#log.config.indexIntervalBytes);
+      }
+      await segment.write([Buffer.from(bytes.buffer, bytes.byteOffset, length)], segment.sizeInBytes);
+      segment.publish();
+      freeMemory(bytes);
+
+      nextOffset = batches.at(-2)! + 1;
+      this.#writtenBytes += length;
+      await this.#options.throttle(length);
     };
+  }
 
-    for (;;) {
-      const message = await settled(this.#fromJob.take());
+  /**
+   * Sends a segment's bytes to the job, and returns its last response. Each chunk is read while the job processes the
+   * previous one.
+   * @param write undefined while keys are collected, which ends early if the offset map is full
+   */
+  async #send(segment: Segment, position: number, write?: Write): Promise<Done> {
+    const end = segment.sizeInBytes;
+    const endOffset = this.#log.endOf(segment);
+    let command: CompactionCommand = { type: 'offsets', baseOffset: segment.baseOffset, endOffset };
+    for (let at = position; at < end;) {
+      const processing: Promise<Done> = this.#command(command, write);
+      const reading = this.#read(segment, at, end);
+      // If one fails, the other must not go on using files that are being removed.
+      await Promise.allSettled([processing, reading]);
+      const done = await processing;
+      const bytes = await reading;
+      if (done.isFull && write === undefined) return done;
+      at += bytes.length;
+      command = { type: 'bytes', bytes };
+    }
+    return this.#command(command, write);
+  }
+
+  /** Reads the next chunk, with throttling. */
+  async #read(segment: Segment, at: number, end: number): Promise<Buffer> {
+    const chunkBytes = Math.max(Math.floor(this.#options.ioBytes / 2), MIN_CHUNK_BYTES);
+    const chunk = Buffer.allocUnsafeSlow(Math.min(chunkBytes, end - at));
+    this.#check();
+    const bytes = await segment.readInto(chunk, at);
+    if (bytes === 0) {
+      // A truncation may have shortened the file, which must not be reported as corruption.
       this.#check();
-      if ('bytes' in message) {
-        const { bytes } = message;
-        await segment.write([bytes], position);
-        position += bytes.length;
-        this.#writtenBytes += bytes.length;
-        await this.#options.throttle(bytes.length);
-        this.#fromJob.release();
-        continue;
-      }
+      throw new KafkaError('CORRUPT_MESSAGE', `${segment.path('.log')} ends at byte ${at} instead of ${end}`);
+    }
+    this.#readBytes += bytes;
+    await this.#options.throttle(bytes);
+    return chunk.subarray(0, bytes);
+  }
 
-      const response = message.value;
-      if (response.type === 'end-of-group') return stageAborted();
-      if (response.type === 'aborted') aborted.push(response.transaction);
-      else if (response.type === 'large-begin') await this.#permitLargeBatch();
-      else if (response.type === 'kept') {
-        if (position > 0 && position + response.sizeInBytes > maxSegmentBytes) {
-          segment = await this.#log.newCleaned(firstOld, nextOffset);
-          cleaned.push(segment);
-          position = 0;
-        }
-        stageAborted();
-        this.#stage(segment, response.batches);
-        nextOffset = response.batches.at(-2)! + 1;
-      }
+  /** Has the job execute a command to its end. */
+  async #command(command: CompactionCommand, write?: Write): Promise<Done> {
+    for (let next = command; ; next = CONTINUE) {
+      const response = await this.#job.send(next);
+      this.#check();
+      if (response.type === 'large-begin') await this.#permitLargeBatch();
+      if ('bytes' in response) await write?.(response);
+      if (response.type === 'done') return response;
     }
   }
 
   /** The large job lasts for one batch and includes no I/O, so a throttled compaction does not hold up producers. */
   async #permitLargeBatch(): Promise<void> {
     const job = async (): Promise<void> => {
-      await settled(this.#permits.value(null));
-      await this.#response();
+      await this.#job.send(CONTINUE);
     };
     await (this.#options.executor.asLargeJob?.(job) ?? job());
   }
 
-  #stage(cleaned: Segment, batches: Float64Array): void {
-    const { indexIntervalBytes } = this.#log.config;
-    for (let at = 0; at < batches.length; at += 3) {
-      cleaned.stage(batches[at]!, batches[at + 1]!, batches[at + 2]!, indexIntervalBytes);
-    }
-    cleaned.publish();
-  }
-
-  /** Sends a segment's bytes to the job, with throttling. */
-  async #send(segment: Segment, position: number, isEnough = (): boolean => false): Promise<void> {
-    await this.#command({ type: 'offsets', baseOffset: segment.baseOffset, endOffset: this.#log.endOf(segment) });
-    const end = segment.sizeInBytes;
-    for (let at = position; at < end && !isEnough();) {
-      const room = await settled(this.#toJob.room(Math.min(this.#toJob.maxBytes, end - at)));
-      this.#check();
-      const bytes = await segment.readInto(room, at);
-      if (bytes === 0) {
-        // A truncation may have shortened the file, which must not be reported as corruption.
-        this.#check();
-        throw new KafkaError('CORRUPT_MESSAGE', `${segment.path('.log')} ends at byte ${at} instead of ${end}`);
-      }
-      this.#toJob.commit(bytes);
-      at += bytes;
-      this.#readBytes += bytes;
-      await this.#options.throttle(bytes);
-    }
-  }
-
-  #command(command: CompactionCommand): Promise<void> {
-    return settled(this.#toJob.value(command));
-  }
-
-  async #response(): Promise<CompactionResponse> {
-    const message = await settled(this.#fromJob.take());
-    this.#check();
-    if ('bytes' in message) throw new TypeError('the compaction job returned bytes instead of a response');
-    return message.value;
-  }
-
-  /** Waits for both the sending and the receiving task. If either fails, stops the other and throws the first error. */
-  async #together(sending: Promise<void>, receiving: Promise<void>): Promise<void> {
-    let failure: { readonly error: unknown } | undefined;
-    const failed = (error: unknown): void => {
-      failure ??= { error };
-      this.close();
-    };
-    await Promise.all([sending.catch(failed), receiving.catch(failed)]);
-    if (failure !== undefined) throw failure.error;
-  }
-
   #check(): void {
     this.#options.checkStopped();
-    this.#checkLog();
+    this.#dirty.check();
   }
 }
 

@@ -8,7 +8,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
 import { copyBytes } from '../../../../protocol/wire/copy.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
-import { ChannelClosed, ChannelReader, ChannelWriter } from '../../../common/collections/shared-channel.ts';
+import { freeMemory } from '../../../common/platform/free-memory.ts';
 import { COLLECT_GARBAGE, type Job } from '../../../common/platform/workers/executor.ts';
 import { batchFault } from '../appends/batch-fault.ts';
 import { baseOffsetAt } from '../segments/batch-walk.ts';
@@ -26,11 +26,6 @@ import { OffsetMap } from './offset-map.ts';
 import { TransactionTracker } from './transaction-tracker.ts';
 
 export interface CompactionInput {
-  /** The two ring buffers: `inbound` carries commands and segment bytes, `outbound` carries responses. */
-  readonly inbound: SharedArrayBuffer;
-  readonly outbound: SharedArrayBuffer;
-  /** Carries the responses to `large-begin`, which cannot wait behind the segment bytes in `inbound`. */
-  readonly permits: SharedArrayBuffer;
   /** The maximum size of the offset map, in bytes. */
   readonly mapBytes: number;
   readonly mapLoadFactor: number;
@@ -43,38 +38,54 @@ export interface CompactionInput {
   readonly maxBatchBytes: number;
 }
 
-/** A command for the job. Segment bytes follow their command, in order and in chunks of any size. */
+/** A command for the job, which responds to each one before it gets the next. */
 export type CompactionCommand =
   /** A slice of `CompactableLog.aborted`. All slices precede the first pass. */
   | { readonly type: 'aborted'; readonly slice: Float64Array }
   /** Precedes a segment's bytes in both passes. Its batches must lie in `[baseOffset, endOffset)`. */
   | { readonly type: 'offsets'; readonly baseOffset: number; readonly endOffset: number }
+  /** The next chunk of a segment, of any size. The job takes over its memory. */
+  | { readonly type: 'bytes'; readonly bytes: Uint8Array }
   /**
    * Signals that all of a segment's bytes have been sent for key collection. The next segment starts after
    * `latestOffset`.
    */
   | { readonly type: 'indexed-to'; readonly latestOffset: number }
-  | { readonly type: 'end-of-index' }
   /** A slice of `CompactableLog.lastRecords`. All slices precede the first `segment`. */
   | { readonly type: 'producers'; readonly slice: Float64Array }
   | ({ readonly type: 'segment' } & SegmentOptions)
-  | { readonly type: 'end-of-group' };
+  | { readonly type: 'end-of-group' }
+  /** Follows a response that has interrupted a command. */
+  | { readonly type: 'continue' }
+  | { readonly type: 'stop' };
 
 export type SegmentOptions = Pick<
   FilterOptions,
   'highWatermark' | 'deleteRetentionMs' | 'isUnderReplicated' | 'keepsLegacyTombstones'
 >;
 
+/** Batches to retain. */
+export interface KeptBatches {
+  readonly bytes: Uint8Array;
+  /** The size, last offset and max timestamp of each batch. */
+  readonly batches: Float64Array;
+  /** The aborted transactions whose markers are among the batches. */
+  readonly aborted: readonly AbortedTransaction[];
+}
+
+/** Ends a command, and describes the offset map. Once that is full, no more bytes are needed for key collection. */
+export interface Done extends KeptBatches {
+  readonly type: 'done';
+  readonly isFull: boolean;
+  readonly latestOffset: number;
+}
+
 export type CompactionResponse =
+  | Done
   /** Asks to run as a large job. The next response, `large-end`, ends that job. */
   | { readonly type: 'large-begin' | 'large-end' }
-  /** Reports that the offset map is full, so the sender must stop sending segment bytes for key collection. */
-  | { readonly type: 'full' }
-  | { readonly type: 'index'; readonly latestOffset: number }
-  | { readonly type: 'aborted'; readonly transaction: AbortedTransaction }
-  /** Sent before the bytes of the retained batches, with the size, last offset and max timestamp of each batch. */
-  | { readonly type: 'kept'; readonly batches: Float64Array; readonly sizeInBytes: number }
-  | { readonly type: 'end-of-group' };
+  /** Sent when the retained batches of a chunk are too large to wait for its end. */
+  | ({ readonly type: 'kept' } & KeptBatches);
 
 export const compactionJob: Job<CompactionInput, void> = {
   name: 'compaction',
@@ -82,10 +93,6 @@ export const compactionJob: Job<CompactionInput, void> = {
     const steps = new CompactionSteps(input);
     try {
       yield* steps.run();
-    } catch (error) {
-      // Ignore `ChannelClosed`: it means that the main thread closed the channel, so the main thread already knows what
-      // went wrong.
-      if (!(error instanceof ChannelClosed)) throw error;
     } finally {
       steps.close();
     }
@@ -101,14 +108,14 @@ const BITMAP_SHARE = 1 / 32;
 
 /** The state of one compaction job, and the steps that process its incoming commands and batches. */
 class CompactionSteps {
-  readonly #input: ChannelReader<CompactionCommand>;
-  readonly #output: ChannelWriter<CompactionResponse>;
-  readonly #permits: ChannelReader<null>;
   readonly #map: OffsetMap;
   readonly #obsolete: ObsoleteOffsets;
   readonly #nowMs: number;
   readonly #indexing: IndexOptions;
   readonly #transactions = new TransactionTracker();
+  /** The parts of the next `KeptBatches`. */
+  readonly #kept: Buffer[] = [];
+  readonly #measures: number[] = [];
   readonly #aborted: AbortedTransaction[] = [];
   readonly #cut = new CutBatches();
   readonly #lastRecords = new Map<IntegerKey, LastRecord>();
@@ -118,41 +125,38 @@ class CompactionSteps {
   #compressedCount = 0;
 
   constructor(input: CompactionInput) {
-    const { inbound, outbound, mapBytes, mapLoadFactor, startOffset, nowMs, maxRecordBytes, maxBatchBytes } = input;
-    this.#input = new ChannelReader(inbound);
-    this.#output = new ChannelWriter(outbound);
-    this.#permits = new ChannelReader(input.permits);
+    const { mapBytes, mapLoadFactor, startOffset, nowMs, maxRecordBytes, maxBatchBytes } = input;
     this.#map = new OffsetMap(mapBytes);
     this.#obsolete = new ObsoleteOffsets(startOffset, Math.floor(mapBytes * BITMAP_SHARE));
     this.#nowMs = nowMs;
     const transactions = new TransactionTracker();
     const maxKeys = Math.floor(this.#map.slots * mapLoadFactor);
-    const limits = { maxRecordBytes, maxBatchBytes, asLargeJob: this.#asLargeJob.bind(this) };
+    const limits = { maxRecordBytes, maxBatchBytes, asLargeJob };
     this.#indexing = { map: this.#map, obsolete: this.#obsolete, transactions, startOffset, maxKeys, limits };
     this.#transactions.onAborted = (transaction) => this.#aborted.push(transaction);
   }
 
   *run(): Steps<void> {
     for (;;) {
-      const message = yield* this.#input.take();
-      if ('value' in message) {
-        yield* this.#handleCommand(message.value);
-        continue;
+      const { latestOffset } = this.#map;
+      const command = yield* respond({ type: 'done', isFull: this.#isFull, latestOffset, ...this.#takeKept() });
+      if (command.type === 'stop') return;
+      if (command.type === 'bytes') {
+        this.#cut.add(command.bytes);
+        freeMemory(command.bytes);
+        yield* this.#filtering === undefined ? this.#index() : this.#filter(this.#filtering);
+      } else {
+        this.#handleCommand(command);
       }
-      this.#cut.add(message.bytes);
-      this.#input.release();
-      yield* this.#filtering === undefined ? this.#index() : this.#filter(this.#filtering);
     }
   }
 
   close(): void {
-    this.#input.close();
-    this.#output.close();
     this.#map.free();
     this.#obsolete.free();
   }
 
-  *#handleCommand(command: CompactionCommand): Steps<void> {
+  #handleCommand(command: CompactionCommand): void {
     // Dropping the rest of a segment would remove all the valid batches after a corrupt length.
     if (this.#filtering !== undefined && !this.#cut.isEmpty) {
       throw new KafkaError('CORRUPT_MESSAGE', 'a batch extends past the end of its segment');
@@ -170,8 +174,6 @@ class CompactionSteps {
       case 'indexed-to':
         if (!this.#isFull) this.#map.latestOffset = command.latestOffset;
         return;
-      case 'end-of-index':
-        return yield* this.#response({ type: 'index', latestOffset: this.#map.latestOffset });
       case 'producers': {
         const { slice } = command;
         for (let at = 0; at < slice.length; at += 3) {
@@ -198,19 +200,7 @@ class CompactionSteps {
         };
         return;
       }
-      case 'end-of-group':
-        return yield* this.#response({ type: 'end-of-group' });
     }
-  }
-
-  /** If the steps fail, the job closes its channels, which ends the large job too. */
-  *#asLargeJob<T>(steps: Steps<T>): Steps<T> {
-    yield* this.#response({ type: 'large-begin' });
-    yield* this.#permits.take();
-    const result = yield* steps;
-    yield COLLECT_GARBAGE;
-    yield* this.#response({ type: 'large-end' });
-    return result;
   }
 
   *#index(): Steps<void> {
@@ -218,43 +208,50 @@ class CompactionSteps {
       if (this.#isFull) continue;
       if (batch.compression !== 'none' && ++this.#compressedCount % BATCHES_PER_STEP === 0) yield;
       this.#isFull = yield* indexBatch(batch, this.#indexing);
-      if (this.#isFull) yield* this.#response({ type: 'full' });
     }
   }
 
   *#filter(options: FilterOptions): Steps<void> {
-    const kept: Buffer[] = [];
-    const measures: number[] = [];
     let keptBytes = 0;
     for (const batch of this.#cut.take()) {
       if (batch.compression !== 'none' && ++this.#compressedCount % BATCHES_PER_STEP === 0) yield;
       const bytes = yield* filterBatch(batch, options);
-      while (this.#aborted.length > 0) yield* this.#response({ type: 'aborted', transaction: this.#aborted.shift()! });
       if (bytes === undefined) continue;
       const { lastOffset, maxTimestamp } = new BatchView(bytes);
-      measures.push(bytes.length, lastOffset, maxTimestamp);
-      kept.push(bytes);
+      this.#measures.push(bytes.length, lastOffset, maxTimestamp);
+      this.#kept.push(bytes);
       keptBytes += bytes.length;
       if (keptBytes < MAX_UNSENT_BYTES) continue;
-      yield* this.#send(kept.splice(0), measures.splice(0));
+      yield* interrupt({ type: 'kept', ...this.#takeKept() });
       keptBytes = 0;
     }
-    yield* this.#send(kept, measures);
   }
 
-  *#send(kept: Buffer[], measures: number[]): Steps<void> {
-    if (kept.length === 0) return;
-    const sizeInBytes = kept.reduce((sum, { length }) => sum + length, 0);
-    yield* this.#response({ type: 'kept', batches: Float64Array.from(measures), sizeInBytes });
-    yield* this.#output.bytes(kept);
-  }
-
-  #response(response: CompactionResponse): Steps<void> {
-    return this.#output.value(response);
+  #takeKept(): KeptBatches {
+    const bytes = Buffer.concat(this.#kept.splice(0));
+    return { bytes, batches: Float64Array.from(this.#measures.splice(0)), aborted: this.#aborted.splice(0) };
   }
 }
 
-const WORD_BYTES = 8;
+/** Sends a response, and returns the next command. */
+function* respond(response: CompactionResponse): Steps<CompactionCommand> {
+  return yield { message: response };
+}
+
+/** Sends a response in the middle of a command. */
+function* interrupt(response: CompactionResponse): Steps<void> {
+  const { type } = yield* respond(response);
+  if (type === 'stop') throw new Error('the compaction was stopped');
+}
+
+/** If the steps fail, so does the whole job, which ends the large job too. */
+function* asLargeJob<T>(steps: Steps<T>): Steps<T> {
+  yield* interrupt({ type: 'large-begin' });
+  const result = yield* steps;
+  yield COLLECT_GARBAGE;
+  yield* interrupt({ type: 'large-end' });
+  return result;
+}
 
 /** Reassembles complete batches from chunks of any size. */
 class CutBatches {
@@ -276,18 +273,15 @@ class CutBatches {
     this.#endOffset = endOffset;
   }
 
-  add(bytes: Buffer): void {
+  add(bytes: Uint8Array): void {
     const rest = this.#end - this.#start;
-    // V8 copies shared memory one byte at a time, unless the source and the target have the same alignment. Aligning
-    // moves the incomplete batch, which is not worth it once that is larger than a chunk.
-    const start = rest > bytes.length ? 0 : (bytes.byteOffset - rest) & (WORD_BYTES - 1);
-    const wanted = start + rest + bytes.length;
+    const wanted = rest + bytes.length;
     // Double the buffer when a batch spans several chunks, to avoid reallocating for every chunk.
     const to = wanted > this.#bytes.length ? Buffer.allocUnsafeSlow(Math.max(wanted, rest * 2)) : this.#bytes;
-    copyBytes(this.#bytes, to, start, this.#start, this.#end);
-    copyBytes(bytes, to, start + rest);
+    copyBytes(this.#bytes, to, 0, this.#start, this.#end);
+    to.set(bytes, rest);
     this.#bytes = to;
-    this.#start = start;
+    this.#start = 0;
     this.#end = wanted;
   }
 

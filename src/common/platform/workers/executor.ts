@@ -1,31 +1,26 @@
 /**
  * Runs long computations: in worker threads in production (`worker-executor.ts`), and in slices on the event loop in
  * tests, simulation and memory mode. The same job code works in both cases, because it depends only on its input and
- * yields wherever it can pause or must wait.
+ * yields wherever it can pause or needs its caller.
  */
 
 import { type Slices, TimeBudget } from '../../async/time-budget.ts';
 import type { Clock } from '../clock.ts';
 
-/** A condition that a job waits for, in a thread or on the event loop. */
-export interface Wait {
-  promise(): Promise<unknown>;
-  /** Blocks the thread until the condition is met. */
-  block(): void;
-}
-
 /** A job yields this to have its thread collect garbage now. On the event loop, it has no effect. */
-export const COLLECT_GARBAGE: Wait = { promise: async () => {}, block: () => {} };
+export const COLLECT_GARBAGE = 'collect-garbage';
+
+/** What a job yields. After a `message`, the job continues with its caller's reply (`RunOptions.reply`). */
+export type Pause = undefined | typeof COLLECT_GARBAGE | { readonly message: unknown };
 
 export interface Job<Input, Output> {
   /** The name by which a worker thread looks up the job. */
   readonly name: string;
   /**
-   * Performs the job. The generator should yield `undefined` about once per millisecond so that other work can run, and
-   * yield a `Wait` when it has to wait. Input and output are copied between threads as structured clones. The job must
-   * not modify its input.
+   * Performs the job. The generator should yield `undefined` about once per millisecond so that other work can run.
+   * Input and output are copied between threads as structured clones. The job must not modify its input.
    */
-  readonly run: (input: Input) => Generator<Wait | undefined, Output>;
+  readonly run: (input: Input) => Generator<Pause, Output>;
   /**
    * Copies a large input into memory of its own, which can then be transferred to the thread instead of being cloned.
    * It is not called until the job starts, so queued jobs do not hold copies.
@@ -36,11 +31,10 @@ export interface Job<Input, Output> {
 }
 
 /** Runs a job to completion without yielding. */
-export function runToEnd<T>(steps: Generator<Wait | undefined, T>): T {
+export function runToEnd<T>(steps: Generator<Pause, T>): T {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
-    step.value?.block();
   }
 }
 
@@ -67,6 +61,11 @@ export interface RunOptions {
    * Whether the job may need a hundred megabytes. Large jobs run one at a time, in a thread of their own.
    */
   readonly isLarge?: boolean;
+  /**
+   * Replies to a message that the job has yielded, and must not reject. Both are copied between threads as structured
+   * clones, except that the memory of a `bytes` property is transferred if it spans a whole ArrayBuffer.
+   */
+  readonly reply?: (message: unknown) => Promise<unknown>;
 }
 
 export interface Executor {
@@ -109,15 +108,17 @@ export class InlineExecutor implements Executor {
     this.#slices = timeBudget.slices();
   }
 
-  async run<Input, Output>(job: Job<Input, Output>, input: Input, { signal }: RunOptions = {}): Promise<Output> {
+  async run<Input, Output>(job: Job<Input, Output>, input: Input, options: RunOptions = {}): Promise<Output> {
+    const { signal, reply } = options;
     const steps = job.run(job.copy?.(input).input ?? input);
+    let replied: unknown;
     for (;;) {
       signal?.throwIfAborted();
       if (this.#isClosed) throw closed(job.name);
-      const step = steps.next();
+      const step = steps.next(replied);
       if (step.done === true) return step.value;
-      if (step.value !== undefined) await step.value.promise();
-      else if (this.#slices.isOver) await this.#slices.pause();
+      replied = typeof step.value === 'object' ? await reply?.(step.value.message) : undefined;
+      if (this.#slices.isOver) await this.#slices.pause();
     }
   }
 

@@ -70,7 +70,7 @@ export class WorkerExecutor implements Executor {
       signal?.throwIfAborted();
       if (this.#isClosed) throw closed(job.name);
       const thread = this.#take(kind);
-      return thread.run(job, input).finally(() => this.#free(thread));
+      return thread.run(job, input, options.reply).finally(() => this.#free(thread));
     };
     let result: Promise<Output>;
     if (isLarge) result = this.#largeJobsByClient.run(client, () => this.asLargeJob(() => run('large')), { signal });

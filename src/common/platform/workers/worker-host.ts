@@ -1,10 +1,18 @@
 /** Runs inside a worker thread and executes its jobs one after another. */
+import { once } from 'node:events';
 import { constants, getPriority, setPriority } from 'node:os';
-import { parentPort, workerData } from 'node:worker_threads';
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { freeMemory } from '../free-memory.ts';
 import { COLLECT_GARBAGE, type Job } from './executor.ts';
 import { GarbageLimit } from './garbage.ts';
-import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
+import {
+  type ErrorCodec,
+  type JobMessage,
+  memoryOf,
+  memoryOfBytes,
+  type OutcomeMessage,
+  type ReplyMessage,
+} from './worker-messages.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: each job knows its own input, which its caller was held to.
 type AnyJob = Job<any, unknown>;
@@ -26,7 +34,7 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec, dropCache
     try {
       const found = byName.get(job);
       if (found === undefined) throw new Error(`unknown worker job ${job}`);
-      const output = await runJob(found, input, garbage);
+      const output = await runJob(found, input, garbage, port);
       memory = (found.buffersOf?.(output) ?? [output]).flatMap(memoryOf);
       outcome = { output };
     } catch (error) {
@@ -38,18 +46,27 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec, dropCache
     for (const buffer of transfer) freeMemory({ buffer });
   }
 
-  port.on('message', (message: JobMessage) => void serve(message));
+  port.on('message', (message: JobMessage | ReplyMessage) => {
+    if ('job' in message) void serve(message);
+  });
 }
 
-async function runJob(job: AnyJob, input: unknown, garbage: GarbageLimit): Promise<unknown> {
+async function runJob(job: AnyJob, input: unknown, garbage: GarbageLimit, port: MessagePort): Promise<unknown> {
+  let replied: unknown;
   for (const steps = job.run(input); ;) {
     const collecting = garbage.check();
     if (collecting !== undefined) await collecting;
-    const step = steps.next();
+    const step = steps.next(replied);
     if (step.done === true) return step.value;
     if (step.value === COLLECT_GARBAGE) await garbage.collectAll();
-    else step.value?.block();
+    replied = typeof step.value === 'object' ? await ask(port, step.value.message) : undefined;
   }
+}
+
+async function ask(port: MessagePort, message: unknown): Promise<unknown> {
+  port.postMessage({ message }, memoryOfBytes(message));
+  const [{ reply }] = await once(port, 'message');
+  return reply;
 }
 
 /** Only Linux has a priority per thread. Elsewhere, `setPriority` would affect the whole process. */
@@ -61,13 +78,4 @@ function lowerPriority(): void {
   } catch {
     // A sandbox may forbid the call, in which case the thread keeps its priority.
   }
-}
-
-/**
- * Returns the memory to transfer with a part of a job's output. If it is a view that spans its whole ArrayBuffer, that
- * buffer is transferred instead of being copied.
- */
-function memoryOf(output: unknown): ArrayBuffer[] {
-  if (!ArrayBuffer.isView(output) || !(output.buffer instanceof ArrayBuffer)) return [];
-  return output.byteLength === output.buffer.byteLength ? [output.buffer] : [];
 }

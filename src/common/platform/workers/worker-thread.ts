@@ -1,6 +1,12 @@
 import { Worker } from 'node:worker_threads';
-import { ExecutorError, type Job } from './executor.ts';
-import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
+import { ExecutorError, type Job, type RunOptions } from './executor.ts';
+import {
+  type ErrorCodec,
+  type JobMessage,
+  memoryOfBytes,
+  type OutcomeMessage,
+  type ReplyMessage,
+} from './worker-messages.ts';
 
 /** With V8's default, the short-lived garbage of a single job grows each thread by 32 MB. */
 const YOUNG_GENERATION_MB = 6;
@@ -29,6 +35,7 @@ export class WorkerThread {
   #job:
     | { readonly name: string; readonly resolve: (output: never) => void; readonly reject: (error: Error) => void }
     | undefined;
+  #reply: RunOptions['reply'];
   #isGone = false;
 
   constructor({ file, errors, maxHeapMb, kind = 'short', onGone }: WorkerThreadOptions) {
@@ -44,9 +51,10 @@ export class WorkerThread {
     });
     this.#worker.unref();
     let failure: unknown;
-    this.#worker.on('message', (message: OutcomeMessage) => {
+    this.#worker.on('message', (message: OutcomeMessage | { readonly message: unknown }) => {
       // Under `node --watch`, Node also sends a message for each module that the thread loads.
       if ('output' in message || 'error' in message) this.#settle(message);
+      else if ('message' in message) void this.#replyTo(message.message);
     });
     this.#worker.on('messageerror', (error) => this.#fail(error));
     this.#worker.on('error', (error) => {
@@ -60,8 +68,13 @@ export class WorkerThread {
   }
 
   /** Runs a job. Rejects with the job's error, or with WORKER_DIED if the thread exits first. */
-  run<Input, Output>(job: Partial<Job<Input, Output>> & { name: string }, input: Input): Promise<Output> {
+  run<Input, Output>(
+    job: Partial<Job<Input, Output>> & { name: string },
+    input: Input,
+    reply?: RunOptions['reply'],
+  ): Promise<Output> {
     if (this.#job !== undefined) throw new Error(`the worker is busy with ${this.#job.name}`);
+    this.#reply = reply;
     return new Promise((resolve, reject) => {
       this.#job = { name: job.name, resolve, reject };
       if (this.#isGone) {
@@ -94,6 +107,11 @@ export class WorkerThread {
     await this.#worker.terminate();
   }
 
+  async #replyTo(message: unknown): Promise<void> {
+    const reply = await this.#reply?.(message);
+    this.#worker.postMessage({ reply } satisfies ReplyMessage, memoryOfBytes(reply));
+  }
+
   #settle(outcome: OutcomeMessage): void {
     const job = this.#take();
     if ('error' in outcome) job?.reject(this.#errors.decode(outcome.error));
@@ -112,6 +130,7 @@ export class WorkerThread {
   #take() {
     const job = this.#job;
     this.#job = undefined;
+    this.#reply = undefined;
     this.#worker.unref();
     return job;
   }

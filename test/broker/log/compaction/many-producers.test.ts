@@ -3,8 +3,8 @@ import { serialize } from 'node:v8';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
+import { RunningJob } from '../../../../src/broker/log/compaction/running-job.ts';
 import type { Log } from '../../../../src/broker/log/log.ts';
-import { ChannelWriter } from '../../../../src/common/collections/shared-channel.ts';
 import { NOW, openLog } from '../fixture.ts';
 import { compact, dump } from './fixture.ts';
 
@@ -41,11 +41,11 @@ async function compacted(write: (log: Log) => Promise<void>) {
   await write(log);
   await addSegments(log, 1);
   log.updateHighWatermark(log.logEndOffset);
-  const value = vi.spyOn(ChannelWriter.prototype, 'value');
-  onTestFinished(() => value.mockRestore());
+  const send = vi.spyOn(RunningJob.prototype, 'send');
+  onTestFinished(() => send.mockRestore());
   await compact(log, clock);
-  const sizes = value.mock.calls.map(([sent]) => serialize(sent).length);
-  value.mockRestore();
+  const sizes = send.mock.calls.filter(([sent]) => sent.type !== 'bytes').map(([sent]) => serialize(sent).length);
+  send.mockRestore();
   return { lines: await dump(log), largest: Math.max(...sizes), total: sizes.reduce((sum, size) => sum + size) };
 }
 
