@@ -2,69 +2,14 @@
  * The records of `__cluster_metadata-0`. A decoded record keeps its encoded bytes (see `record-frame.ts`), so that
  * unsupported records can be passed on unchanged.
  */
-import {
-  abortTransactionRecord,
-  accessControlEntryRecord,
-  beginTransactionRecord,
-  brokerRegistrationChangeRecord,
-  clearElrRecord,
-  clientQuotaRecord,
-  configRecord,
-  delegationTokenRecord,
-  endTransactionRecord,
-  featureLevelRecord,
-  fenceBrokerRecord,
-  noOpRecord,
-  partitionChangeRecord,
-  partitionRecord,
-  producerIdsRecord,
-  registerBrokerRecord,
-  registerControllerRecord,
-  removeAccessControlEntryRecord,
-  removeDelegationTokenRecord,
-  removeTopicRecord,
-  removeUserScramCredentialRecord,
-  topicRecord,
-  unfenceBrokerRecord,
-  unregisterBrokerRecord,
-  unregisterControllerRecord,
-  userScramCredentialRecord,
-  zkMigrationStateRecord,
-} from '../../../../protocol/schema/records/cluster-metadata.ts';
+import * as schemas from '../../../../protocol/schema/records/cluster-metadata.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
+import { schemasByName } from '../../../common/records/schemas-by-name.ts';
 import { openFrame, writeFrame } from './record-frame.ts';
 
 /** All metadata record schemas, keyed by their Kafka names. */
-export const metadataRecords = {
-  RegisterBrokerRecord: registerBrokerRecord,
-  UnregisterBrokerRecord: unregisterBrokerRecord,
-  TopicRecord: topicRecord,
-  PartitionRecord: partitionRecord,
-  ConfigRecord: configRecord,
-  PartitionChangeRecord: partitionChangeRecord,
-  FenceBrokerRecord: fenceBrokerRecord,
-  UnfenceBrokerRecord: unfenceBrokerRecord,
-  RemoveTopicRecord: removeTopicRecord,
-  DelegationTokenRecord: delegationTokenRecord,
-  UserScramCredentialRecord: userScramCredentialRecord,
-  FeatureLevelRecord: featureLevelRecord,
-  ClientQuotaRecord: clientQuotaRecord,
-  ProducerIdsRecord: producerIdsRecord,
-  BrokerRegistrationChangeRecord: brokerRegistrationChangeRecord,
-  AccessControlEntryRecord: accessControlEntryRecord,
-  RemoveAccessControlEntryRecord: removeAccessControlEntryRecord,
-  NoOpRecord: noOpRecord,
-  ZkMigrationStateRecord: zkMigrationStateRecord,
-  RemoveUserScramCredentialRecord: removeUserScramCredentialRecord,
-  BeginTransactionRecord: beginTransactionRecord,
-  EndTransactionRecord: endTransactionRecord,
-  AbortTransactionRecord: abortTransactionRecord,
-  RemoveDelegationTokenRecord: removeDelegationTokenRecord,
-  RegisterControllerRecord: registerControllerRecord,
-  ClearElrRecord: clearElrRecord,
-  UnregisterControllerRecord: unregisterControllerRecord,
-} as const;
+export const metadataRecords = schemasByName(schemas);
 
 type Records = typeof metadataRecords;
 export type RecordType = keyof Records;

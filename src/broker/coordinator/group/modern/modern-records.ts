@@ -2,117 +2,22 @@
  * The record types for groups with server-side assignment, keyed by the names that Kafka uses for them. Every record
  * key starts with the group ID, and every record type is at version 0.
  */
-import {
-  consumerGroupCurrentMemberAssignmentKey,
-  consumerGroupCurrentMemberAssignmentValue,
-  consumerGroupMemberMetadataKey,
-  consumerGroupMemberMetadataValue,
-  consumerGroupMetadataKey,
-  consumerGroupMetadataValue,
-  consumerGroupPartitionMetadataKey,
-  consumerGroupPartitionMetadataValue,
-  consumerGroupRegularExpressionKey,
-  consumerGroupRegularExpressionValue,
-  consumerGroupTargetAssignmentMemberKey,
-  consumerGroupTargetAssignmentMemberValue,
-  consumerGroupTargetAssignmentMetadataKey,
-  consumerGroupTargetAssignmentMetadataValue,
-} from '../../../../../protocol/schema/records/consumer-group.ts';
-import {
-  shareGroupCurrentMemberAssignmentKey,
-  shareGroupCurrentMemberAssignmentValue,
-  shareGroupMemberMetadataKey,
-  shareGroupMemberMetadataValue,
-  shareGroupMetadataKey,
-  shareGroupMetadataValue,
-  shareGroupStatePartitionMetadataKey,
-  shareGroupStatePartitionMetadataValue,
-  shareGroupTargetAssignmentMemberKey,
-  shareGroupTargetAssignmentMemberValue,
-  shareGroupTargetAssignmentMetadataKey,
-  shareGroupTargetAssignmentMetadataValue,
-} from '../../../../../protocol/schema/records/share-group.ts';
-import {
-  streamsGroupCurrentMemberAssignmentKey,
-  streamsGroupCurrentMemberAssignmentValue,
-  streamsGroupMemberMetadataKey,
-  streamsGroupMemberMetadataValue,
-  streamsGroupMetadataKey,
-  streamsGroupMetadataValue,
-  streamsGroupTargetAssignmentMemberKey,
-  streamsGroupTargetAssignmentMemberValue,
-  streamsGroupTargetAssignmentMetadataKey,
-  streamsGroupTargetAssignmentMetadataValue,
-  streamsGroupTopologyKey,
-  streamsGroupTopologyValue,
-} from '../../../../../protocol/schema/records/streams-group.ts';
+import * as consumerGroup from '../../../../../protocol/schema/records/consumer-group.ts';
+import * as shareGroup from '../../../../../protocol/schema/records/share-group.ts';
+import * as streamsGroup from '../../../../../protocol/schema/records/streams-group.ts';
 import type { Decoded, Message } from '../../../../../protocol/schema/table.ts';
 import { keptCopy } from '../../../../common/collections/kept-copy.ts';
+import { schemasByName } from '../../../../common/records/schemas-by-name.ts';
 import { bodyOf, withPrefix } from '../../runtime/record-bytes.ts';
 
-const messages = {
-  ConsumerGroupMetadata: { key: consumerGroupMetadataKey, value: consumerGroupMetadataValue },
-  /** This record type is written only by Kafka versions before 4.1. */
-  ConsumerGroupPartitionMetadata: {
-    key: consumerGroupPartitionMetadataKey,
-    value: consumerGroupPartitionMetadataValue,
-  },
-  ConsumerGroupMemberMetadata: { key: consumerGroupMemberMetadataKey, value: consumerGroupMemberMetadataValue },
-  ConsumerGroupTargetAssignmentMetadata: {
-    key: consumerGroupTargetAssignmentMetadataKey,
-    value: consumerGroupTargetAssignmentMetadataValue,
-  },
-  ConsumerGroupTargetAssignmentMember: {
-    key: consumerGroupTargetAssignmentMemberKey,
-    value: consumerGroupTargetAssignmentMemberValue,
-  },
-  ConsumerGroupCurrentMemberAssignment: {
-    key: consumerGroupCurrentMemberAssignmentKey,
-    value: consumerGroupCurrentMemberAssignmentValue,
-  },
-  ConsumerGroupRegularExpression: {
-    key: consumerGroupRegularExpressionKey,
-    value: consumerGroupRegularExpressionValue,
-  },
-  ShareGroupCurrentMemberAssignment: {
-    key: shareGroupCurrentMemberAssignmentKey,
-    value: shareGroupCurrentMemberAssignmentValue,
-  },
-  ShareGroupMemberMetadata: { key: shareGroupMemberMetadataKey, value: shareGroupMemberMetadataValue },
-  ShareGroupMetadata: { key: shareGroupMetadataKey, value: shareGroupMetadataValue },
-  ShareGroupStatePartitionMetadata: {
-    key: shareGroupStatePartitionMetadataKey,
-    value: shareGroupStatePartitionMetadataValue,
-  },
-  ShareGroupTargetAssignmentMember: {
-    key: shareGroupTargetAssignmentMemberKey,
-    value: shareGroupTargetAssignmentMemberValue,
-  },
-  ShareGroupTargetAssignmentMetadata: {
-    key: shareGroupTargetAssignmentMetadataKey,
-    value: shareGroupTargetAssignmentMetadataValue,
-  },
-  StreamsGroupCurrentMemberAssignment: {
-    key: streamsGroupCurrentMemberAssignmentKey,
-    value: streamsGroupCurrentMemberAssignmentValue,
-  },
-  StreamsGroupMemberMetadata: { key: streamsGroupMemberMetadataKey, value: streamsGroupMemberMetadataValue },
-  StreamsGroupMetadata: { key: streamsGroupMetadataKey, value: streamsGroupMetadataValue },
-  StreamsGroupTargetAssignmentMember: {
-    key: streamsGroupTargetAssignmentMemberKey,
-    value: streamsGroupTargetAssignmentMemberValue,
-  },
-  StreamsGroupTargetAssignmentMetadata: {
-    key: streamsGroupTargetAssignmentMetadataKey,
-    value: streamsGroupTargetAssignmentMetadataValue,
-  },
-  StreamsGroupTopology: { key: streamsGroupTopologyKey, value: streamsGroupTopologyValue },
-} as const;
+const messages = schemasByName({ ...consumerGroup, ...shareGroup, ...streamsGroup });
 
 type Messages = typeof messages;
-type Kind = keyof Messages;
-export type KeyOf<K extends Kind> = Decoded<Messages[K]['key']>;
-export type ValueOf<K extends Kind> = Decoded<Messages[K]['value']>;
+type KindOf<Name> = Name extends `${infer K}Key` ? K : never;
+/** Each kind has two schemas: `ShareGroupMetadata` has `ShareGroupMetadataKey` and `ShareGroupMetadataValue`. */
+type Kind = KindOf<keyof Messages>;
+export type KeyOf<K extends Kind> = Decoded<Messages[`${K}Key`]>;
+export type ValueOf<K extends Kind> = Decoded<Messages[`${K}Value`]>;
 
 interface RecordOf<K extends Kind> {
   readonly kind: K;
@@ -124,7 +29,7 @@ interface RecordOf<K extends Kind> {
 export type ModernRecord = { [K in Kind]: RecordOf<K> }[Kind];
 
 const kinds: ReadonlyMap<number, Kind> = new Map(
-  Object.entries(messages).map(([kind, { key }]) => [key.apiKey!, kind as Kind]),
+  Object.values(messages).map(({ apiKey, name }) => [apiKey!, name.replace(/(Key|Value)$/, '') as Kind]),
 );
 
 export type ModernGroupType = 'consumer' | 'share' | 'streams';
@@ -155,13 +60,12 @@ export function commonRecords(type: 'Consumer' | 'Share' | 'Streams') {
 
 const VERSION = 0;
 
-interface AnyMessages {
-  readonly key: Message;
-  readonly value: Message;
+function messagesOf(kind: Kind): { readonly key: Message; readonly value: Message } {
+  return { key: messages[`${kind}Key`], value: messages[`${kind}Value`] };
 }
 
 export function encodeModern({ kind, key, value }: ModernRecord): { key: Buffer; value: Buffer | null } {
-  const message: AnyMessages = messages[kind];
+  const message = messagesOf(kind);
   return {
     key: withPrefix(message.key.apiKey!, message.key, VERSION, key),
     value: value === null ? null : withPrefix(VERSION, message.value, VERSION, value),
@@ -172,7 +76,7 @@ export function encodeModern({ kind, key, value }: ModernRecord): { key: Buffer;
 export function decodeModern(type: number, key: Buffer, value: Buffer | null): ModernRecord | null {
   const kind = kinds.get(type);
   if (kind === undefined) return null;
-  const message: AnyMessages = messages[kind];
+  const message = messagesOf(kind);
   const decoded = {
     kind,
     key: bodyOf(message.key, VERSION, key),
