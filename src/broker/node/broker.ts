@@ -3,23 +3,14 @@ import type { BrokerReports, ReportName } from '../../../protocol/samsa/broker-r
 import type { ScramMechanism } from '../../../protocol/sasl/scram.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import { RunningParts } from '../../common/async/running-parts.ts';
-import type { TimeBudget } from '../../common/async/time-budget.ts';
-import type { Settings } from '../../common/config/settings.ts';
 import type { Limits } from '../../common/metrics/limits.ts';
 import type { MetricFamily } from '../../common/metrics/metric-family.ts';
-import type { BoundListener } from '../../common/net/connection.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
-import type { Executor } from '../../common/platform/workers/executor.ts';
-import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
-import type { Reconfigurable } from '../config/reconfigurable.ts';
 import type { Diagnostics } from '../diagnostics/diagnostics.ts';
-import type { AuditLog } from '../dispatch/audit-log.ts';
 import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import { dataSafetyProblems } from '../health/data-safety.ts';
 import { brokerDiskProblems, stallProblems } from '../health/disk-problems.ts';
 import { partitionProblems } from '../health/partition-faults.ts';
 import { quorumProblems } from '../health/quorum-problems.ts';
-import { whyNotReady } from '../health/readiness.ts';
 import { strayProblems } from '../health/stray-logs.ts';
 import { tierProblems } from '../health/tier-problems.ts';
 import { unusableConfigProblems } from '../health/unusable-configs.ts';
@@ -28,58 +19,39 @@ import type { Endpoint, MetadataImage } from '../metadata/image/image.ts';
 import { type ScramCredential, scramKey } from '../metadata/image/scram-credentials.ts';
 import { type Activity, watchActivity } from '../metrics/activity.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { Authorizer } from '../security/authorizer.ts';
-import type { CertificateExpiry } from '../security/certificate-expiry.ts';
 import type { Quotas } from '../security/quotas/quotas.ts';
-import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
 import type { IdempotencyTopic } from './facade.ts';
 import { type BrokerOptions, type OpenBroker, openBroker } from './open-broker.ts';
+import { RunningNode } from './running-node.ts';
 
 export type { BrokerOptions };
 
 /** A running broker. See `open-broker.ts` for the startup sequence. */
-export class Broker {
+export class Broker extends RunningNode {
   /** The time that the broker took to become ready to serve requests, in milliseconds since `start` was called. */
   readonly readyMs: number;
-  readonly boundListeners: readonly BoundListener[];
   /** The advertised endpoints; the first is the default for clients. */
   readonly advertisedListeners: readonly Endpoint[];
   readonly clusterId: string;
-  /** The source of SCRAM credentials and delegation tokens for authentication. */
-  readonly credentials: MetadataCredentialsOptions;
-  /** The authorizer, or null if ACLs are not enforced. */
-  readonly authorizer: Authorizer | null;
-  readonly audit: Pick<AuditLog, 'refusedRoute'> | null;
   readonly quotas: Pick<Quotas, 'usage' | 'connectionThrottleMs'>;
-  readonly certificates: Pick<CertificateExpiry, 'track'>;
   /** The partitions on this broker. */
   readonly replicas: ReplicaManager;
   readonly diagnostics: Pick<Diagnostics, 'findings' | 'suspicions' | 'clients' | 'reset'>;
   readonly idempotencyTopic: IdempotencyTopic;
   readonly limits: Limits;
-  readonly timeBudget: TimeBudget;
-  readonly executor: Executor;
-  readonly sandbox: Sandbox;
   readonly #opened: OpenBroker;
 
   private constructor(opened: OpenBroker) {
     const { node, parts } = opened;
+    super(node, opened.running, parts.authorizer);
     this.readyMs = opened.readyMs;
     this.limits = node.ports.limits;
-    this.boundListeners = node.boundListeners;
     this.advertisedListeners = parts.advertisedListeners;
     this.clusterId = parts.metadata.clusterId;
-    this.credentials = node.credentials;
-    this.authorizer = parts.authorizer;
-    this.audit = parts.audit;
     this.quotas = parts.quotas;
-    this.certificates = parts.certificates;
     this.replicas = parts.replicas;
     this.diagnostics = opened.diagnostics;
     this.idempotencyTopic = parts.idempotencyTopic;
-    this.timeBudget = parts.timeBudget;
-    this.executor = node.ports.executor;
-    this.sandbox = parts.sandbox;
     this.#opened = opened;
   }
 
@@ -111,11 +83,6 @@ export class Broker {
   /** The stored value of a cluster-wide config. */
   clusterConfig(name: string): string | undefined {
     return this.credentials.image().configs(ConfigResourceType.BROKER, '').get(name);
-  }
-
-  /** A logger for code outside the broker, with a level that can be changed at runtime. */
-  loggerNamed(name: string): Logger {
-    return this.#opened.parts.loggers.named(name);
   }
 
   /**
@@ -176,36 +143,13 @@ export class Broker {
     return () => void this.#opened.parts.changeListeners.delete(callback);
   }
 
-  get settings(): Settings {
-    return this.#opened.parts.view.current().settings;
-  }
-
-  /** Notifies `component` of broker config changes. Returns an unsubscribe function. */
-  addReconfigurable(component: Reconfigurable): () => void {
-    return this.#opened.parts.reconfigurables.add(component);
-  }
-
-  /** The broker's Prometheus metrics. The first call enables request timing. */
   async metrics(): Promise<MetricFamily[]> {
     const { brokerMetrics } = await import('../metrics/broker-metrics.ts');
-    const { node, parts, apis, diagnostics } = this.#opened;
-    const { stats, sockets, controllers, loopWatch } = node;
-    const logins = [...controllers.logins, ...apis.logins];
-    return brokerMetrics({
-      ...parts,
-      fs: node.ports.fs,
-      diskStalls: node.ports.diskStalls,
-      limits: this.limits,
-      stats,
-      loopHolds: loopWatch.holds,
-      sockets,
-      logins,
-      diagnostics,
-      slices: this.timeBudget.slices(),
-    });
+    const { parts, apis, diagnostics } = this.#opened;
+    const node = this.observed();
+    return brokerMetrics({ ...node, ...parts, diagnostics, logins: [...node.logins, ...apis.logins] });
   }
 
-  /** Problems that impair the broker, each with advice on how to fix it. */
   problems(): string[] {
     const { node, parts } = this.#opened;
     return [
@@ -223,17 +167,6 @@ export class Broker {
     ];
   }
 
-  /** Starts warning about event loop stalls. This is intended for processes that run nothing but this node. */
-  watchEventLoop(): void {
-    this.#opened.node.loopWatch.start();
-  }
-
-  /** Why it is not safe to stop another node yet, or undefined if it is. */
-  whyNotReady(): string | undefined {
-    const { config, metadata } = this.#opened.parts;
-    return whyNotReady(config, metadata, this.#opened.node.ports.diskStalls);
-  }
-
   /** Returns the counters from which the broker's activity history is built. The first call enables request timing. */
   watchActivity(): Activity {
     return watchActivity(this.#opened.node.stats, this.replicas);
@@ -242,13 +175,5 @@ export class Broker {
   /** Publishes a report that other brokers can read with DescribeConfigs. */
   report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void {
     this.#opened.parts.reports.provide(name, read);
-  }
-
-  /**
-   * Shuts the broker down gracefully: completes the requests it has accepted, hands over partition leadership, and
-   * flushes and closes the logs. This method is idempotent.
-   */
-  stop(): Promise<void> {
-    return this.#opened.running.stop();
   }
 }
