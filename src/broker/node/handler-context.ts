@@ -6,34 +6,18 @@ import { RepeatedWarnings } from '../../common/platform/logging/repeated-warning
 import type { Network } from '../../common/platform/network/network.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import type { Coordinators } from '../coordinator/coordinators.ts';
-import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
-import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
-import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
 import type { ConfigView } from '../effective-config/config-view.ts';
-import type { BrokerContext, ControllerContext, SharePositions, TopicCreation } from '../handlers/context.ts';
+import type { BrokerContext, ControllerContext, ServingContext } from '../handlers/context.ts';
 import { featuresFor } from '../handlers/shared/supported-features.ts';
 import { ProducerConnections } from '../log/admission/producer-connections.ts';
-import type { TransactionalWrites } from '../log/admission/transactional-writes.ts';
-import type { LogManager } from '../log/directories/log-manager.ts';
 import { emptyImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
-import type { ClientMetrics } from '../metrics/client-metrics.ts';
 import { ClientTopics } from '../peers/client-topics.ts';
 import type { ControllerChannel } from '../peers/controller-channel.ts';
-import type { ProducerIds } from '../peers/producer-ids.ts';
 import type { QuorumDescription } from '../raft/messages.ts';
-import type { FetchMemory } from '../replication/fetch-memory.ts';
-import type { FetchSessionCache } from '../replication/fetch-session.ts';
-import type { LogDirMoves } from '../replication/log-dir-moves.ts';
-import type { ParkedRequests } from '../replication/parked-requests.ts';
-import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { MessageScheduler } from '../scheduler/message-scheduler.ts';
-import type { SchedulerClient } from '../scheduler/scheduler-client.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { Quotas } from '../security/quotas/quotas.ts';
-import type { SharePartitions } from '../share/share-partitions.ts';
 
 /** The components common to all node roles. */
 export interface NodeParts {
@@ -84,23 +68,10 @@ export function controllerContext(
   };
 }
 
-type NewControllerContext = Pick<
-  ControllerContext,
-  | 'audit'
-  | 'authorizer'
-  | 'buffers'
-  | 'clientMetrics'
-  | 'clock'
-  | 'config'
-  | 'image'
-  | 'listenerType'
-  | 'logger'
-  | 'quotas'
-  | 'timeBudget'
-  | 'servedApis'
-  | 'supportedFeatures'
-  | 'warnings'
-> & { readonly quorum: Pick<ControllerContext['quorum'], 'describeQuorum'> };
+type NewControllerContext = ServingContext &
+  Pick<ControllerContext, 'clientMetrics' | 'config' | 'image' | 'servedApis' | 'supportedFeatures'> & {
+    readonly quorum: Pick<ControllerContext['quorum'], 'describeQuorum'>;
+  };
 
 /** The context for the requests that a new controller handles before it belongs to a cluster. */
 export function newControllerContext(
@@ -125,33 +96,10 @@ export function newControllerContext(
   };
 }
 
-export interface BrokerParts extends NodeParts {
-  readonly logs: LogManager;
-  readonly replicas: ReplicaManager;
-  readonly moves: LogDirMoves;
-  readonly reports: BrokerContext['reports'];
-  readonly losses: BrokerContext['losses'];
-  readonly coordinators: Coordinators;
-  readonly groups: GroupCoordinator;
-  readonly transactions: TransactionCoordinator;
-  readonly shareStates: ShareCoordinator;
-  readonly sharePositions: SharePositions;
-  readonly messageScheduler: MessageScheduler;
-  readonly schedulerClient: SchedulerClient;
-  readonly transactionalWrites: TransactionalWrites;
-  readonly parked: ParkedRequests;
-  readonly shares: SharePartitions;
-  readonly queueRetention: BrokerContext['queueRetention'];
-  readonly fetchSessions: FetchSessionCache;
-  readonly fetchMemory: FetchMemory;
-  readonly clientMetrics: ClientMetrics;
-  readonly producerIds: ProducerIds;
-  readonly topics: TopicCreation;
-  readonly checkListenerConfigs: BrokerContext['checkListenerConfigs'];
-  readonly channel: ControllerChannel;
-  readonly lag: BrokerContext['lag'];
-  readonly diagnostics: BrokerContext['diagnostics'];
-}
+/** The fields of a broker's context that are not built here, and the channel that forwards requests. */
+export type BrokerParts = NodeParts &
+  Omit<BrokerContext, keyof ControllerContext | 'producerConnections' | 'clientTopics' | 'forward'> &
+  Pick<BrokerContext, 'clientMetrics' | 'checkListenerConfigs'> & { readonly channel: ControllerChannel };
 
 /** The broker components used by the handlers of its listeners. */
 export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatching): BrokerContext {

@@ -6,40 +6,21 @@ import type { DiagnosticsPorts } from '../diagnostics/ports.ts';
 import type { LocalClientOptions } from '../dispatch/local-clients.ts';
 import type { OpenNode } from './open-node.ts';
 
-type Parts = Pick<
-  DiagnosticsPorts,
-  'authorizer' | 'replicas' | 'groups' | 'shares' | 'queueRetention' | 'brokerClient' | 'transactionWatch' | 'lag'
->;
-
 /** @param localClient is not called before the broker serves requests */
 export function openDiagnostics(
   { ports, parts: { metadata }, sockets }: OpenNode,
-  { authorizer, replicas, groups, shares, queueRetention, brokerClient, transactionWatch, lag }: Parts,
+  parts: Omit<DiagnosticsPorts, 'image' | 'localClient'>,
   localClient: (options: LocalClientOptions) => LocalClient,
   tests: TestDiagnostics | undefined,
   running: RunningParts,
 ): Diagnostics {
-  const { config, timeBudget, loggers, livenessClock } = ports;
-  const diagnostics = new Diagnostics(
-    {
-      config,
-      clock: tests?.clock ?? livenessClock,
-      timeBudget,
-      loggers,
-      authorizer,
-      image: () => metadata.image(),
-      replicas,
-      groups,
-      shares,
-      queueRetention,
-      brokerClient,
-      transactionWatch,
-      lag,
-      // Injected faults spare this client ID.
-      localClient: () => localClient({ clientId: brokerClientId(config.nodeId, 'diagnostics') }),
-    },
-    tests,
-  );
+  const own = {
+    clock: tests?.clock ?? ports.livenessClock,
+    image: () => metadata.image(),
+    // Injected faults spare this client ID.
+    localClient: () => localClient({ clientId: brokerClientId(ports.config.nodeId, 'diagnostics') }),
+  };
+  const diagnostics = new Diagnostics({ ...parts, ...own }, tests);
   sockets.onTlsMismatch = (listener, host, hasTls) => diagnostics.tlsMismatch(listener, host, hasTls);
   running.add('diagnostics', () => diagnostics.close());
   return diagnostics;
