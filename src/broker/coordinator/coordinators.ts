@@ -1,7 +1,8 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import type { Change, TopicImage } from '../metadata/image/image.ts';
+import type { Coordinator } from './runtime/coordinator.ts';
+import type { Shard } from './runtime/shard.ts';
 
 /** Settings for a coordinator's internal topic, which is created on first use. */
 export interface CoordinatorTopic {
@@ -20,31 +21,8 @@ export interface CoordinatorTopic {
   readonly users: string;
 }
 
-export interface Coordinator {
-  /** Maps a key to a partition of the internal topic. */
-  partitionFor(key: string): number;
-  /**
-   * Call when this broker becomes the partition's leader. Resolves once the state is loaded, or rejects if loading
-   * fails.
-   */
-  elect(partition: number, leaderEpoch: number): Promise<void>;
-  /**
-   * Call when this broker stops leading the partition. `leaderEpoch` is the new leader's epoch, or null if the local
-   * replica was removed.
-   */
-  resign(partition: number, leaderEpoch: number | null): void;
-  /** Updates the coordinator's state after topics are created, changed or deleted. Never rejects. */
-  topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void>;
-  /**
-   * Call before shutdown. Fails all current and future requests that would wait for other group members. Other requests
-   * continue to be served until `shutdown` is called.
-   */
-  stopWaiting(): void;
-  /**
-   * Unloads every partition. Pending requests fail with NOT_COORDINATOR, later requests with COORDINATOR_NOT_AVAILABLE.
-   */
-  shutdown(): void;
-}
+/** A coordinator, whatever its shard and records. */
+type AnyCoordinator = Omit<Coordinator<Shard<unknown>, unknown>, 'coverage'>;
 
 export interface RegisteredCoordinator {
   /**
@@ -52,7 +30,7 @@ export interface RegisteredCoordinator {
    */
   readonly keyType: number | null;
   readonly topic: CoordinatorTopic;
-  readonly coordinator: Coordinator;
+  readonly coordinator: AnyCoordinator;
 }
 
 /**

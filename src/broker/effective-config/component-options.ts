@@ -3,7 +3,6 @@
 import { compressionType } from '../../../protocol/records/compression.ts';
 import type { ImplementedKey } from '../../common/config/catalogue/implemented.ts';
 import { listenerPrefix } from '../../common/config/listener-values.ts';
-import { hasSafeguard } from '../../common/config/safeguards.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { urlOf } from '../../common/net/address.ts';
 import type { ListenerConfig } from '../../common/net/connection.ts';
@@ -39,7 +38,6 @@ export function groupCoordinatorConfig(
     offsetsRetentionCheckIntervalMs: config.offsetsRetentionCheckIntervalMs,
     offsetsCommitTimeoutMs: OFFSETS_COMMIT_TIMEOUT_MS,
     offsetsLoadBufferSize: config.offsetsLoadBufferSize,
-    readsAtOnce: !hasSafeguard(config, 'coordinator-reads'),
     compression: compressionType(config.offsetsTopicCompressionCodec),
     consumerAssignors: assignorNames(config.settings, 'group.consumer.assignors'),
     consumerMaxSize: config.groupConsumerMaxSize,
@@ -61,7 +59,6 @@ export function transactionCoordinatorConfig(config: BrokerConfig): TransactionC
     markerWaitMaxMs: config.addPartitionsToTxnRetryBackoffMaxMs,
     isTwoPhaseCommitEnabled: config.transactionTwoPhaseCommitEnable,
     loadBufferBytes: config.transactionStateLogLoadBufferSize,
-    readsAtOnce: !hasSafeguard(config, 'coordinator-reads'),
   };
 }
 

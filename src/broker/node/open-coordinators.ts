@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { ConfigResourceType, CoordinatorType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { hasSafeguard } from '../../common/config/safeguards.ts';
 import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import { heapLimitBytes } from '../../common/platform/heap-limit.ts';
 import { groupNumber, rackAwareTags } from '../config/group-config.ts';
@@ -194,6 +195,7 @@ function createGroupCoordinator(
     persister,
     lostOffsets,
     maxStateBytes: () => maxStateBytes(ports),
+    readsAtOnce: !hasSafeguard(config, 'coordinator-reads'),
     logger: loggers.named('samsa.coordinator.group'),
     config: groupCoordinatorConfig(config, {
       groupNumber: (groupId, name) => groupNumber(view.current().settings, configsOf(groupId), name),
@@ -218,6 +220,7 @@ function createTransactionCoordinator(
     writer,
     producerIds,
     maxStateBytes: () => maxStateBytes(ports),
+    readsAtOnce: !hasSafeguard(config, 'coordinator-reads'),
     logger: loggers.named('samsa.coordinator.transaction'),
     config: transactionCoordinatorConfig(config),
     numPartitions: () => partitionCount(image(), topic),

@@ -1,19 +1,15 @@
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { BackgroundTasks } from '../../common/async/background-tasks.ts';
+import type { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { nextIteration } from '../../common/async/sleep.ts';
-import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
-import { partitionForKey } from '../../common/collections/java-hash.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import type { LimitUsage } from '../../common/metrics/limits.ts';
 import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
-import type { Coordinator } from '../coordinator/coordinators.ts';
-import { CoordinatorRuntime } from '../coordinator/runtime/coordinator-runtime.ts';
-import type { PartitionWriter, TransactionEnd } from '../coordinator/runtime/partition-writer.ts';
+import { Coordinator, type CoordinatorOptions } from '../coordinator/runtime/coordinator.ts';
+import type { TransactionEnd } from '../coordinator/runtime/partition-writer.ts';
 import type { ShardPorts } from '../coordinator/runtime/shard.ts';
 import type { ExpiryClock } from '../log/expiry-clock.ts';
 import type { Change, TopicImage } from '../metadata/image/image.ts';
@@ -43,14 +39,11 @@ const MAX_LARGE_DELIVERY_BYTES = 32 * 1024 ** 2;
 const MAX_CONCURRENT_READS = 4;
 
 export interface MessageSchedulerOptions
-  extends Omit<DeliveryPorts, 'dueClock' | 'permits' | 'largePermits' | 'withinBudget' | 'stats'> {
+  extends CoordinatorOptions,
+    Omit<DeliveryPorts, 'dueClock' | 'permits' | 'largePermits' | 'withinBudget' | 'stats'> {
   readonly expiryClock: Pick<ExpiryClock, 'now' | 'deliveryLagMs'>;
-  readonly writer: PartitionWriter;
   readonly buffers: BufferPool;
-  readonly timeBudget: TimeBudget;
-  readonly logger: Logger;
   readonly random: Random;
-  readonly numPartitions: () => number;
   /** Whether the disk that holds a scheduler partition is nearly full. */
   readonly isDiskFull: (partition: number) => boolean;
   /** `samsa.scheduler.max.messages` and `samsa.scheduler.max.bytes` */
@@ -62,11 +55,10 @@ export interface MessageSchedulerOptions
  * Stores delayed messages in the __scheduled_messages partitions that this broker leads, and appends them to their
  * targets when they are due (ADR 0098).
  */
-export class MessageScheduler implements Coordinator {
+export class MessageScheduler extends Coordinator<SchedulerShard, SchedulerRecord> {
   readonly stats: SchedulerStats = { delivered: 0, dropped: 0, failures: 0, lateness: new TimeHistogram() };
   readonly #options: MessageSchedulerOptions;
   readonly #endings = new Mutex();
-  readonly #runtime: CoordinatorRuntime<SchedulerShard, SchedulerRecord>;
   readonly #loaded = new Map<number, SchedulerShard>();
   /** The partitions that need to be reloaded, mapped to their leader epochs. */
   readonly #stale = new Map<number, number>();
@@ -75,71 +67,37 @@ export class MessageScheduler implements Coordinator {
   readonly #permits = new Semaphore({ total: MAX_CONCURRENT_DELIVERIES });
   readonly #largePermits = new Semaphore({ total: MAX_LARGE_DELIVERY_BYTES });
   readonly #reads = new Semaphore({ total: MAX_CONCURRENT_READS });
-  readonly #upkeep: BackgroundTasks;
-  /**
-   * Periodic maintenance starts only when this broker first becomes the leader of a scheduler partition, because a
-   * broker without scheduled messages needs no timers.
-   */
-  #mayBeginUpkeep = true;
 
   constructor(options: MessageSchedulerOptions) {
-    const { writer, clock, timeBudget, image, logger } = options;
-    this.#options = options;
-    this.#upkeep = new BackgroundTasks(clock, logger);
-    this.#runtime = new CoordinatorRuntime({
+    super(options, {
       topic: SCHEDULED_MESSAGES_TOPIC,
       serde: schedulerRecordSerde,
-      buildShard: (ports) => this.#buildShard(ports),
-      writer,
-      clock,
-      timeBudget,
-      image,
-      logger,
       appendLingerMs: -1,
       writeTimeoutMs: WRITE_TIMEOUT_MS,
       compression: 'none',
       loadBufferBytes: LOAD_BUFFER_BYTES,
       loadBuffers: options.buffers,
-      afterQueuedWork: (callback) => clock.nextIteration(callback),
     });
-  }
-
-  /**
-   * Returns the scheduler partition that is responsible for a target.
-   * @param key the target's `partitionName`
-   */
-  partitionFor(key: string): number {
-    return partitionForKey(key, this.#options.numPartitions());
+    this.#options = options;
   }
 
   /**
    * Starts loading a partition after this broker has become its leader. Does not wait for the load, which can take
    * seconds, because requests to the other coordinators are blocked until all `elect` calls have resolved.
    */
-  async elect(partition: number, leaderEpoch: number): Promise<void> {
-    if (this.#mayBeginUpkeep) this.#beginUpkeep();
-    if (this.#stale.delete(partition)) this.#runtime.resign(partition, null);
+  override async elect(partition: number, leaderEpoch: number): Promise<void> {
+    if (this.#stale.delete(partition)) this.runtime.resign(partition, null);
     // Errors can be ignored here, because the coordinator runtime logs them.
-    this.#runtime.elect(partition, leaderEpoch).catch(() => {});
+    super.elect(partition, leaderEpoch).catch(() => {});
   }
 
-  resign(partition: number, leaderEpoch: number | null): void {
-    this.#runtime.resign(partition, leaderEpoch);
-    if (this.#runtime.state(partition) === undefined) this.#stale.delete(partition);
+  override resign(partition: number, leaderEpoch: number | null): void {
+    super.resign(partition, leaderEpoch);
+    if (this.runtime.state(partition) === undefined) this.#stale.delete(partition);
   }
 
-  async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
+  override async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
     if (changes.some(({ after }) => after === null)) this.#refresh();
-  }
-
-  stopWaiting(): void {
-    this.#runtime.stopWaiting();
-  }
-
-  shutdown(): void {
-    this.#mayBeginUpkeep = false;
-    this.#upkeep.stop();
-    this.#runtime.close();
   }
 
   /**
@@ -200,14 +158,14 @@ export class MessageScheduler implements Coordinator {
         onDecided();
         return decision;
       };
-      if (transactionalId === null) return this.#runtime.write('schedule', partition, operation);
+      if (transactionalId === null) return this.runtime.write('schedule', partition, operation);
 
       // Clients are unaware of the scheduler's partition, so the broker adds it to the transaction on their behalf.
       // With a token, that has already happened, and doing it again could begin another transaction.
       this.#loaded.get(partition)?.state.checkToken(request);
       const addsPartition = request.transactionToken < 0;
       const producer = { transactionalId, producerId, producerEpoch, addsPartition, isOngoing: request.isAppended };
-      return this.#runtime.writeInTransaction('schedule', partition, producer, operation);
+      return this.runtime.writeInTransaction('schedule', partition, producer, operation);
     };
 
     const isLarge = scheduling?.isLarge === true;
@@ -265,7 +223,7 @@ export class MessageScheduler implements Coordinator {
     // Ending a large transaction takes tens of milliseconds in each partition, so each gets its own iteration.
     await this.#endings.run(() => nextIteration(this.#options.clock));
     try {
-      await this.#runtime.endTransaction(partition, end);
+      await this.runtime.endTransaction(partition, end);
     } catch (failure) {
       const { error, message } = toKafkaError(failure);
       // Translate retriable errors to NOT_LEADER_OR_FOLLOWER. The transaction coordinator treats writing a marker as an
@@ -299,7 +257,7 @@ export class MessageScheduler implements Coordinator {
   }
 
   usage(unit: keyof Amount): LimitUsage {
-    return { used: this.#runtime.sum(({ state }) => state.usage.total[unit]), max: this.#options.limits[unit] };
+    return { used: this.runtime.sum(({ state }) => state.usage.total[unit]), max: this.#options.limits[unit] };
   }
 
   #refusal({ topicId, owner, isCopy }: SchedulerRequest, isAppended: boolean): string | null {
@@ -307,7 +265,7 @@ export class MessageScheduler implements Coordinator {
     return refusalOf(usages, this.#options.limits, { topicId, payer: isCopy ? COPIES : owner }, isAppended);
   }
 
-  #buildShard({ partition: topicPartition }: ShardPorts<SchedulerRecord>): SchedulerShard {
+  protected buildShard({ partition: topicPartition }: ShardPorts<SchedulerRecord>): SchedulerShard {
     const { partition } = topicPartition;
     const { clock, expiryClock } = this.#options;
     const dueClock = { now: () => clock.now() - expiryClock.deliveryLagMs };
@@ -317,12 +275,11 @@ export class MessageScheduler implements Coordinator {
         writer: this.#options.writer,
         buffers: this.#options.buffers,
         reads: this.#reads,
-        write: (decide) =>
-          this.#runtime.write('deliver', partition, () => ({ records: decide(), response: undefined })),
+        write: (decide) => this.runtime.write('deliver', partition, () => ({ records: decide(), response: undefined })),
         onLoaded: () => this.#loaded.set(partition, shard),
         onUnloaded: () => this.#loaded.get(partition) === shard && this.#loaded.delete(partition),
         onStale: () => {
-          const leaderEpoch = this.#runtime.leaderEpoch(partition);
+          const leaderEpoch = this.runtime.leaderEpoch(partition);
           if (leaderEpoch !== undefined) this.#stale.set(partition, leaderEpoch);
         },
       },
@@ -338,13 +295,12 @@ export class MessageScheduler implements Coordinator {
     return shard;
   }
 
-  #beginUpkeep(): void {
-    this.#mayBeginUpkeep = false;
-    this.#upkeep.every(UPKEEP_INTERVAL_MS, 'the upkeep of scheduled messages', async () => {
+  protected override beginUpkeep(tasks: BackgroundTasks): void {
+    tasks.every(UPKEEP_INTERVAL_MS, 'the upkeep of scheduled messages', async () => {
       for (const [partition, leaderEpoch] of [...this.#stale]) await this.elect(partition, leaderEpoch);
       this.#refresh();
     });
-    this.#upkeep.every(EXPIRY_INTERVAL_MS, 'the expiration of scheduling producers', async () => {
+    tasks.every(EXPIRY_INTERVAL_MS, 'the expiration of scheduling producers', async () => {
       // Failed writes are ignored, because the next periodic run retries them.
       for (const shard of [...this.#loaded.values()]) await this.#expireReceipts(shard).catch(() => {});
     });

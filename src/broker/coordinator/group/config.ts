@@ -40,8 +40,6 @@ export interface GroupCoordinatorConfig {
   readonly offsetsCommitTimeoutMs: number;
   /** `offsets.load.buffer.size`: how many bytes to read at a time when loading a partition. */
   readonly offsetsLoadBufferSize: number;
-  /** Set if the safeguard `coordinator-reads` is off, so that a new coordinator's reads do not wait for its followers. */
-  readonly readsAtOnce?: boolean | undefined;
   /** The assignors listed in `group.consumer.assignors`. The first one is the default. */
   readonly consumerAssignors: readonly string[];
   /** `group.consumer.max.size`, the maximum number of members of a consumer group. */

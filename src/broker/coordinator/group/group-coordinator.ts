@@ -1,25 +1,26 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { inParallel } from '../../../common/async/in-parallel.ts';
-import type { TimeBudget } from '../../../common/async/time-budget.ts';
-import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import { GROUP_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
-import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { MemberGrace } from '../../../common/platform/member-grace.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import { METADATA_VERSION } from '../../metadata/features.ts';
-import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
+import type { Change, TopicImage } from '../../metadata/image/image.ts';
 import { NEW_CLUSTER_VERSION } from '../../metadata/releases.ts';
-import type { Coordinator } from '../coordinators.ts';
 import type { LostOffsets, Position, Rewind } from '../lost-offsets.ts';
-import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
-import { asCoordinatorError, rethrowForCommit, rethrowForHeartbeat, toCoordinatorError } from '../runtime/errors.ts';
-import type { PartitionWriter, TransactionEnd } from '../runtime/partition-writer.ts';
+import { Coordinator, type CoordinatorOptions } from '../runtime/coordinator.ts';
+import {
+  asCoordinatorError,
+  fulfilled,
+  rethrowForCommit,
+  rethrowForHeartbeat,
+  toCoordinatorError,
+} from '../runtime/errors.ts';
+import type { TransactionEnd } from '../runtime/partition-writer.ts';
+import type { ShardPorts } from '../runtime/shard.ts';
 import { stateUsage } from '../runtime/state-limits.ts';
-import { LATEST } from '../runtime/timeline.ts';
+import { LATEST, type Offset } from '../runtime/timeline.ts';
 import type { Persister } from '../share/persister.ts';
 import { heartbeat } from './classic/heartbeat.ts';
 import { joinGroup } from './classic/join.ts';
@@ -68,15 +69,10 @@ import { type DescribedStreamsGroup, describeStreamsGroup } from './streams/desc
 import { streamsHeartbeat } from './streams/heartbeat.ts';
 import type { StreamsClient, StreamsHeartbeat, StreamsOutcome } from './streams/request.ts';
 
-export interface GroupCoordinatorOptions {
-  readonly writer: PartitionWriter;
-  readonly clock: Clock;
+export interface GroupCoordinatorOptions extends CoordinatorOptions {
   /** The clock used to decide whether offsets and groups have expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<Clock, 'now'>;
   readonly grace?: MemberGrace | undefined;
-  readonly timeBudget: TimeBudget;
-  readonly image: () => MetadataImage;
-  readonly logger: Logger;
   readonly random: Random;
   readonly config: GroupCoordinatorConfig;
   /** The current `samsa.coordinator.max.state.bytes`. Default: no limit. */
@@ -84,12 +80,6 @@ export interface GroupCoordinatorOptions {
   /** The client that the group coordinator uses to store share group state on the share coordinators. */
   readonly persister: Persister;
   readonly lostOffsets: Pick<LostOffsets, 'needsCheck' | 'check'>;
-  readonly numPartitions: () => number;
-  /**
-   * Defers the callback until all requests that have already arrived are queued. By default, it runs once the event
-   * loop has read from all sockets.
-   */
-  readonly afterQueuedWork?: (callback: () => void) => void;
 }
 
 const PARALLEL_CHECKS = 16;
@@ -105,83 +95,53 @@ const UNAVAILABLE: ReadonlySet<ErrorName> = new Set([
  * The group coordinator. Each __consumer_offsets partition that this broker leads is a shard, and requests are routed
  * to their group's shard. Methods reject with a `KafkaError` if the whole request fails.
  */
-export class GroupCoordinator implements Coordinator {
+export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
   readonly counts = new GroupCounts();
   readonly share: ShareGroups;
-  readonly usage: GroupState['usage'];
-  readonly #runtime: CoordinatorRuntime<GroupShard, GroupRecord>;
-  readonly #config: GroupCoordinatorConfig;
-  readonly #numPartitions: () => number;
-  readonly #lostOffsets: GroupCoordinatorOptions['lostOffsets'];
-  readonly #logger: Logger;
-  readonly #timeBudget: TimeBudget;
+  readonly #options: GroupCoordinatorOptions;
+  readonly #pace: HeartbeatPace;
   #isStopping = false;
 
   constructor(options: GroupCoordinatorOptions) {
-    const { writer, clock, expiryClock = clock, timeBudget, image, logger, random, config, grace } = options;
-    this.#config = config;
-    this.#numPartitions = options.numPartitions;
-    this.#lostOffsets = options.lostOffsets;
-    this.#logger = logger;
-    this.#timeBudget = timeBudget;
-
-    const pace = new HeartbeatPace(clock);
-    const usage = (kind: 'groups' | 'offsets'): LimitUsage => {
-      const used = this.#runtime.sum(({ state }) => state[kind].size);
-      return stateUsage(kind, used, options.maxStateBytes?.() ?? Number.POSITIVE_INFINITY);
-    };
-    this.usage = usage;
-
-    this.#runtime = new CoordinatorRuntime({
+    const { image, logger, config } = options;
+    super(options, {
       topic: GROUP_METADATA_TOPIC,
-      writer,
       serde: groupRecordSerde(() => image().features.get(METADATA_VERSION) ?? NEW_CLUSTER_VERSION),
-      clock,
-      timeBudget,
-      image,
-      logger,
-      buildShard: (ports) =>
-        new GroupShard(ports, { config, random, pace, grace, expiryClock, counts: this.counts, usage }),
       appendLingerMs: config.appendLingerMs,
       writeTimeoutMs: config.offsetsCommitTimeoutMs,
       compression: config.compression,
       loadBufferBytes: config.offsetsLoadBufferSize,
-      readsAtOnce: config.readsAtOnce,
-      afterQueuedWork: options.afterQueuedWork,
     });
-
+    this.#options = options;
+    this.#pace = new HeartbeatPace(options.clock);
     this.share = new ShareGroups({
       image,
       logger,
       persister: options.persister,
       write: async (groupId, name, operation) => this.#write(requireId(groupId), name, operation),
-      read: async (groupId, operation) =>
-        this.#runtime.read(this.partitionFor(requireId(groupId)), ({ state }, committed) =>
-          operation(state, committed),
-        ),
+      read: async (groupId, operation) => this.#read(requireId(groupId), operation),
     });
   }
 
-  partitionFor(groupId: string): number {
-    return partitionForKey(groupId, this.#numPartitions());
+  protected buildShard(ports: ShardPorts<GroupRecord>): GroupShard {
+    const { clock, expiryClock = clock, config, random, grace } = this.#options;
+    const { counts, usage } = this;
+    return new GroupShard(ports, { config, random, pace: this.#pace, grace, expiryClock, counts, usage });
   }
 
-  elect(partition: number, leaderEpoch: number): Promise<void> {
-    return this.#runtime.elect(partition, leaderEpoch);
-  }
-
-  resign(partition: number, leaderEpoch: number | null): void {
-    this.#runtime.resign(partition, leaderEpoch);
-  }
+  readonly usage: GroupState['usage'] = (kind) => {
+    const used = this.runtime.sum(({ state }) => state[kind].size);
+    return stateUsage(kind, used, this.#options.maxStateBytes?.() ?? Number.POSITIVE_INFINITY);
+  };
 
   /**
    * Notifies the groups of topic changes and removes the offsets of deleted topics. Any offsets that cannot be removed
    * now will expire later. Groups that are still loading will check their topics after loading finishes.
    */
-  async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
+  override async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
     const hasDeletions = changes.some(({ after }) => after === null);
     const outcomes = await Promise.allSettled(
-      this.#runtime.writeAll('topics-changed', ({ state }) => {
+      this.runtime.writeAll('topics-changed', ({ state }) => {
         state.topicsChanged(changes);
         const decision = deleteOffsetsOfTopics(state, changes);
         return hasDeletions ? { ...decision, records: [...decision.records, ...forgetDeletedTopics(state)] } : decision;
@@ -190,7 +150,7 @@ export class GroupCoordinator implements Coordinator {
     if (!hasDeletions) return;
     for (const outcome of outcomes) {
       if (outcome.status === 'fulfilled' || toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') continue;
-      this.#logger.error({ err: outcome.reason }, 'failed to remove the offsets of deleted topics');
+      this.#options.logger.error({ err: outcome.reason }, 'failed to remove the offsets of deleted topics');
     }
   }
 
@@ -200,7 +160,7 @@ export class GroupCoordinator implements Coordinator {
    */
   async join(request: JoinRequest): Promise<JoinResult> {
     const { groupId, memberId, sessionTimeoutMs } = request;
-    const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#config;
+    const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#options.config;
     if (groupId === '') return { error: 'INVALID_GROUP_ID', memberId };
     if (sessionTimeoutMs < minSessionTimeoutMs || sessionTimeoutMs > maxSessionTimeoutMs) {
       return { error: 'INVALID_SESSION_TIMEOUT', memberId };
@@ -306,11 +266,8 @@ export class GroupCoordinator implements Coordinator {
     const { groupId } = request;
     requireId(groupId);
     try {
-      return await this.#runtime.writeInTransaction(
-        'commit-offsets',
-        this.partitionFor(groupId),
-        request,
-        ({ state }) => commitTransactionalOffsets(state, request),
+      return await this.runtime.writeInTransaction('commit-offsets', this.partitionFor(groupId), request, ({ state }) =>
+        commitTransactionalOffsets(state, request),
       );
     } catch (failure) {
       return rethrowForCommit(asCoordinatorError(failure));
@@ -323,7 +280,7 @@ export class GroupCoordinator implements Coordinator {
    */
   async endTransaction({ partition, ...end }: TransactionEnd & { readonly partition: number }): Promise<void> {
     try {
-      await this.#runtime.endTransaction(partition, end);
+      await this.runtime.endTransaction(partition, end);
     } catch (failure) {
       const { error, message } = toKafkaError(failure);
       // The transaction coordinator treats writing a marker as an ordinary partition write and does not recognize
@@ -349,7 +306,7 @@ export class GroupCoordinator implements Coordinator {
     if (requireStable) {
       return this.#write(groupId, 'fetch-offsets', (state) => ({ records: [], response: fetch(state, LATEST) }));
     }
-    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) => fetch(state, committed));
+    return this.#read(groupId, fetch);
   }
 
   /**
@@ -358,13 +315,13 @@ export class GroupCoordinator implements Coordinator {
    */
   async checkOffsets(groupId: string, fetched: FetchedOffset[]): Promise<FetchedOffset[]> {
     const positions = fetched.map((each) => ({ ...each, groupId }));
-    const doubtful = positions.filter((position) => this.#lostOffsets.needsCheck(position));
+    const doubtful = positions.filter((position) => this.#options.lostOffsets.needsCheck(position));
     if (doubtful.length === 0) return fetched;
 
     const checked = new Map<Position, Rewind>();
     try {
       await inParallel(doubtful, PARALLEL_CHECKS, async (position) => {
-        checked.set(position, await this.#lostOffsets.check(position));
+        checked.set(position, await this.#options.lostOffsets.check(position));
       });
     } finally {
       await this.#writeIfPossible(groupId, 'rewind-offsets', (state) => rewindOffsets(state, checked));
@@ -379,52 +336,31 @@ export class GroupCoordinator implements Coordinator {
 
   /** The number of members with a pending JoinGroup or SyncGroup request. */
   async countWaiting(): Promise<number> {
-    const outcomes = await Promise.allSettled(this.#runtime.peekAll(({ state }) => state.classic.countWaiting()));
-    return outcomes.reduce((sum, outcome) => sum + (outcome.status === 'fulfilled' ? outcome.value : 0), 0);
-  }
-
-  /** The partitions that are fully loaded. A `list` call without an `await` in between covers all of them. */
-  coverage(): Coverage {
-    return this.#runtime.coverage();
+    const counts = await fulfilled(this.runtime.peekAll(({ state }) => state.classic.countWaiting()));
+    return counts.reduce((sum, count) => sum + count, 0);
   }
 
   /** The groups that this broker coordinates. */
-  async list(filter: GroupFilter = { states: [], types: [] }): Promise<ListedGroup[]> {
-    const outcomes = await Promise.allSettled(
-      this.#runtime.readAll(({ state }, committed) => listGroups(state, filter, committed)),
-    );
-    return outcomes.flatMap((outcome) => {
-      if (outcome.status === 'fulfilled') return outcome.value;
-      // If this broker has just lost leadership of the partition, skip it. The new coordinator will list its groups.
-      if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
-      throw outcome.reason;
-    });
+  list(filter: GroupFilter = { states: [], types: [] }): Promise<ListedGroup[]> {
+    return this.runtime.listAll(({ state }, committed) => listGroups(state, filter, committed));
   }
 
   /** Resolves with undefined if the group does not exist. */
   positions(groupId: string): Promise<GroupPositions | undefined> {
-    return this.#runtime.read(this.partitionFor(groupId), ({ state }, at) =>
-      groupPositions(state, groupId, at, this.#lostOffsets),
-    );
+    return this.#read(groupId, (state, at) => groupPositions(state, groupId, at, this.#options.lostOffsets));
   }
 
   async describe(groupId: string): Promise<DescribedGroup> {
-    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) =>
-      describeGroup(state, groupId, committed),
-    );
+    return this.#read(groupId, (state, committed) => describeGroup(state, groupId, committed));
   }
 
   async describeConsumerGroup(groupId: string): Promise<DescribedConsumerGroup> {
-    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) =>
-      describeConsumerGroup(state, groupId, committed),
-    );
+    return this.#read(groupId, (state, committed) => describeConsumerGroup(state, groupId, committed));
   }
 
   async describeStreamsGroup(groupId: string): Promise<DescribedStreamsGroup> {
     requireId(groupId);
-    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) =>
-      describeStreamsGroup(state, groupId, committed),
-    );
+    return this.#read(groupId, (state, committed) => describeStreamsGroup(state, groupId, committed));
   }
 
   async delete(groupId: string): Promise<void> {
@@ -442,13 +378,13 @@ export class GroupCoordinator implements Coordinator {
     return this.#write(groupId, 'delete-offsets', (state) => deleteOffsets(state, groupId, partitions));
   }
 
-  stopWaiting(): void {
+  override stopWaiting(): void {
     this.#isStopping = true;
-    this.#runtime.stopWaiting();
+    super.stopWaiting();
   }
 
-  shutdown(): void {
-    this.#runtime.close();
+  #read<T>(groupId: string, operation: (state: GroupState, committed: Offset) => T): Promise<T> {
+    return this.runtime.read(this.partitionFor(groupId), ({ state }, committed) => operation(state, committed));
   }
 
   /**
@@ -457,7 +393,7 @@ export class GroupCoordinator implements Coordinator {
    */
   async #write<T>(groupId: string, name: string, operation: (state: GroupState) => GroupWrite<T>): Promise<T> {
     try {
-      return await this.#runtime.write(name, this.partitionFor(groupId), ({ state }) => operation(state));
+      return await this.runtime.write(name, this.partitionFor(groupId), ({ state }) => operation(state));
     } catch (failure) {
       throw asCoordinatorError(failure);
     }
@@ -488,12 +424,12 @@ export class GroupCoordinator implements Coordinator {
   ): Promise<T> {
     if (this.#isStopping) return Promise.resolve(failed('COORDINATOR_NOT_AVAILABLE'));
     return new Promise((resolve) => {
-      const reply = (result: T): void => this.#timeBudget.wait('members', () => resolve(result));
-      this.#runtime
+      const reply = (result: T): void => this.#options.timeBudget.wait('members', () => resolve(result));
+      this.runtime
         .write(api, this.partitionFor(groupId), ({ state }) => operation(state, reply))
         .catch((failure: unknown) => {
           const error = toCoordinatorError(failure);
-          if (error === 'UNKNOWN_SERVER_ERROR') this.#logger.error({ err: failure, groupId }, `${api} failed`);
+          if (error === 'UNKNOWN_SERVER_ERROR') this.#options.logger.error({ err: failure, groupId }, `${api} failed`);
           reply(failed(error));
         });
     });

@@ -1,7 +1,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Coverage } from '../../../../protocol/schema/structs.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
-import { notCoordinator } from './errors.ts';
+import { notCoordinator, toCoordinatorError } from './errors.ts';
 import type { TransactionalProducer, TransactionEnd } from './partition-writer.ts';
 import type { ReadOperation, Shard, WriteOperation } from './shard.ts';
 import { type RunnerOptions, ShardRunner, type ShardState } from './shard-runner.ts';
@@ -120,11 +120,17 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     return this.#inOrder().map((runner) => runner.write(name, operation));
   }
 
-  readAll<T>(operation: ReadOperation<S, T>): Promise<T>[] {
-    return this.#inOrder().map((runner) => runner.read(operation));
+  /** Concatenates the lists of all partitions. It skips one that has just moved, which its new coordinator will list. */
+  async listAll<T>(operation: ReadOperation<S, T[]>): Promise<T[]> {
+    const outcomes = await Promise.allSettled(this.#inOrder().map((runner) => runner.read(operation)));
+    return outcomes.flatMap((outcome) => {
+      if (outcome.status === 'fulfilled') return outcome.value;
+      if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
+      throw outcome.reason;
+    });
   }
 
-  /** Like `readAll`, but for metrics and background tasks, which must not wait for a new leader's high watermark. */
+  /** Reads every partition for metrics and background tasks, which must not wait for a new leader's high watermark. */
   peekAll<T>(operation: ReadOperation<S, T>): Promise<T>[] {
     return this.#inOrder().map((runner) => runner.peek(operation));
   }
@@ -136,7 +142,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     return total;
   }
 
-  /** The partitions that are fully loaded. A `readAll` call without an `await` in between covers all of them. */
+  /** The partitions that are fully loaded. A `listAll` call without an `await` in between covers all of them. */
   coverage(): Coverage {
     const { image, topic } = this.#options;
     const caughtUp = this.#inOrder().filter((runner) => runner.isCaughtUp);

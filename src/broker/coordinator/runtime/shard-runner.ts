@@ -42,31 +42,35 @@ const MAX_RELOAD_MS = 60_000;
  */
 const CATCH_UP_MS = 5000;
 
-export interface RunnerOptions<S extends Shard<R>, R> {
+/** The options that do not depend on the kind of coordinator. */
+export interface RunnerPorts {
   readonly writer: PartitionWriter;
-  readonly serde: RecordSerde<R>;
   readonly clock: Clock;
   /** Schedules the long-running background computations of the shards. */
   readonly timeBudget: TimeBudget;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
-  readonly buildShard: (ports: ShardPorts<R>) => S;
-  readonly appendLingerMs: number;
-  readonly writeTimeoutMs: number;
-  readonly compression: CompressionType;
-  readonly loadBufferBytes: number;
   /** Whether reads skip the wait of up to `CATCH_UP_MS` after loading. */
   readonly readsAtOnce?: boolean | undefined;
-  /**
-   * The pool to which loading returns its read buffers. Decoded byte fields are views of those buffers, so set this
-   * only if `Shard.replay` retains none of them.
-   */
-  readonly loadBuffers?: BufferPool;
   /**
    * Runs the callback once all pending work has been queued. When the linger time is −1, this determines when a batch
    * is written. Defaults to `clock.nextIteration`.
    */
   readonly afterQueuedWork?: ((callback: () => void) => void) | undefined;
+}
+
+export interface RunnerOptions<S extends Shard<R>, R> extends RunnerPorts {
+  readonly serde: RecordSerde<R>;
+  readonly buildShard: (ports: ShardPorts<R>) => S;
+  readonly appendLingerMs: number;
+  readonly writeTimeoutMs: number;
+  readonly compression: CompressionType;
+  readonly loadBufferBytes: number;
+  /**
+   * The pool to which loading returns its read buffers. Decoded byte fields are views of those buffers, so set this
+   * only if `Shard.replay` retains none of them.
+   */
+  readonly loadBuffers?: BufferPool;
 }
 
 /** The components that exist only while the partition is loading or active. */

@@ -6,18 +6,14 @@
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
-import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
-import type { TimeBudget } from '../../../common/async/time-budget.ts';
-import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../../../common/config/system-topics.ts';
-import type { Clock } from '../../../common/platform/clock.ts';
-import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
-import type { Coordinator } from '../coordinators.ts';
 import type { LostOffsets } from '../lost-offsets.ts';
-import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
+import { Coordinator, type CoordinatorOptions } from '../runtime/coordinator.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter } from '../runtime/partition-writer.ts';
+import type { ShardPorts } from '../runtime/shard.ts';
 import type { Offset } from '../runtime/timeline.ts';
 import type { ShareCoordinatorConfig } from './config.ts';
 import { coordinatorKey } from './coordinator-key.ts';
@@ -36,7 +32,7 @@ import { endOf, rewindState } from './rewind-states.ts';
 import { type ShareRecord, shareRecordSerde } from './share-records.ts';
 import { ShareShard, type StoredState } from './share-shard.ts';
 
-export interface ShareCoordinatorOptions {
+export interface ShareCoordinatorOptions extends CoordinatorOptions {
   readonly writer: PartitionWriter & {
     /**
      * Advances the log start offset to `offset`, which must be committed. Throws a `KafkaError` if this broker is not
@@ -44,13 +40,8 @@ export interface ShareCoordinatorOptions {
      */
     deleteRecordsBefore(partition: TopicPartition, offset: number): void;
   };
-  readonly clock: Clock;
-  readonly timeBudget: TimeBudget;
-  readonly image: () => MetadataImage;
-  readonly logger: Logger;
   readonly config: ShareCoordinatorConfig;
   readonly lostOffsets: Pick<LostOffsets, 'needsCheck' | 'check'>;
-  readonly numPartitions: () => number;
   /** Called with the duration of each successful `write`. */
   readonly onWritten: (durationMs: number) => void;
 }
@@ -66,55 +57,27 @@ export interface ShardSummary {
  * The share coordinator of this broker. Its methods do not retry, so in addition to the errors listed for `Persister`,
  * they can reject with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS.
  */
-export class ShareCoordinator implements Coordinator, Persister {
+export class ShareCoordinator extends Coordinator<ShareShard, ShareRecord> implements Persister {
   readonly #options: ShareCoordinatorOptions;
-  readonly #runtime: CoordinatorRuntime<ShareShard, ShareRecord>;
-  readonly #upkeep: BackgroundTasks;
-  /**
-   * Periodic maintenance starts only when this broker first becomes the leader of a state partition, because a broker
-   * without share groups needs no timers.
-   */
-  #mayBeginUpkeep = true;
 
   constructor(options: ShareCoordinatorOptions) {
-    const { writer, clock, timeBudget, image, logger, config } = options;
-    const { appendLingerMs, writeTimeoutMs, compression, loadBufferBytes } = config;
-    this.#options = options;
-    this.#upkeep = new BackgroundTasks(clock, logger);
-    this.#runtime = new CoordinatorRuntime({
+    const { appendLingerMs, writeTimeoutMs, compression, loadBufferBytes } = options.config;
+    super(options, {
       topic: SHARE_GROUP_STATE_TOPIC,
       serde: shareRecordSerde,
-      buildShard: (ports) => new ShareShard(ports),
-      writer,
-      clock,
-      timeBudget,
-      image,
-      logger,
       appendLingerMs,
       writeTimeoutMs,
       compression,
       loadBufferBytes,
     });
+    this.#options = options;
   }
 
-  /**
-   * Returns the __share_group_state partition that stores a share partition's state.
-   * @param key the share partition's key, as returned by `coordinatorKey`
-   */
-  partitionFor(key: string): number {
-    return partitionForKey(key, this.#options.numPartitions());
+  protected buildShard(ports: ShardPorts<ShareRecord>): ShareShard {
+    return new ShareShard(ports);
   }
 
-  elect(partition: number, leaderEpoch: number): Promise<void> {
-    if (this.#mayBeginUpkeep) this.#beginUpkeep();
-    return this.#runtime.elect(partition, leaderEpoch);
-  }
-
-  resign(partition: number, leaderEpoch: number | null): void {
-    this.#runtime.resign(partition, leaderEpoch);
-  }
-
-  async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
+  override async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
     if (changes.some(({ after }) => after === null)) await this.#deleteOrphans();
   }
 
@@ -165,22 +128,12 @@ export class ShareCoordinator implements Coordinator, Persister {
 
   summary(): Promise<ShardSummary[]> {
     return fulfilled(
-      this.#runtime.peekAll(({ partition, states }, committed) => ({
+      this.runtime.peekAll(({ partition, states }, committed) => ({
         partition,
         states: [...states.values(committed)],
         logStartOffset: this.#options.writer.logStartOffset({ topic: SHARE_GROUP_STATE_TOPIC, partition }),
       })),
     );
-  }
-
-  stopWaiting(): void {
-    this.#runtime.stopWaiting();
-  }
-
-  shutdown(): void {
-    this.#runtime.close();
-    this.#mayBeginUpkeep = false;
-    this.#upkeep.stop();
   }
 
   /** Runs an operation as a write. Reads also take this path, so that they respond only with committed state. */
@@ -202,19 +155,18 @@ export class ShareCoordinator implements Coordinator, Persister {
         return { records: [], response: toKafkaError(rejection) };
       }
     };
-    const result = await this.#runtime.write(name, this.partitionFor(text), operation).catch(asCoordinatorError);
+    const result = await this.runtime.write(name, this.partitionFor(text), operation).catch(asCoordinatorError);
     if (result instanceof KafkaError) throw result;
     return result;
   }
 
-  #beginUpkeep(): void {
+  protected override beginUpkeep(tasks: BackgroundTasks): void {
     const { clock, config } = this.#options;
     const { coldSnapshotIntervalMs, pruneIntervalMs } = config;
-    this.#mayBeginUpkeep = false;
-    this.#upkeep.every(coldSnapshotIntervalMs, 'cold share partition snapshots', async () => {
+    tasks.every(coldSnapshotIntervalMs, 'cold share partition snapshots', async () => {
       await this.#writeAll('cold-snapshots', (shard) => snapshotColdStates(shard, clock.now(), coldSnapshotIntervalMs));
     });
-    this.#upkeep.every(pruneIntervalMs, 'share state pruning', () => this.#prune());
+    tasks.every(pruneIntervalMs, 'share state pruning', () => this.#prune());
   }
 
   async #deleteOrphans(): Promise<void> {
@@ -242,7 +194,7 @@ export class ShareCoordinator implements Coordinator, Persister {
    * maintenance run, by whichever broker is then the coordinator.
    */
   async #writeAll(name: string, decide: (shard: ShareShard) => ShareDecision<void>): Promise<void> {
-    for (const outcome of await Promise.allSettled(this.#runtime.writeAll(name, decide))) {
+    for (const outcome of await Promise.allSettled(this.runtime.writeAll(name, decide))) {
       if (outcome.status === 'fulfilled' || toCoordinatorError(outcome.reason) !== 'UNKNOWN_SERVER_ERROR') continue;
       this.#options.logger.error({ err: outcome.reason, operation: name }, 'share state maintenance failed');
     }

@@ -17,6 +17,4 @@ export interface TransactionCoordinatorConfig {
   readonly isTwoPhaseCommitEnabled: boolean;
   /** `transaction.state.log.load.buffer.size`: how many bytes to read at a time when loading a partition. */
   readonly loadBufferBytes: number;
-  /** Set if the safeguard `coordinator-reads` is off, so that a new coordinator's reads do not wait for its followers. */
-  readonly readsAtOnce?: boolean | undefined;
 }

@@ -1,18 +1,12 @@
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
-import type { Coverage } from '../../../../protocol/schema/structs.ts';
-import type { TimeBudget } from '../../../common/async/time-budget.ts';
-import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import { integerKey } from '../../../common/collections/safe-keys.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import type { Logger } from '../../../common/platform/logging/logger.ts';
-import type { MetadataImage } from '../../metadata/image/image.ts';
-import type { Coordinator } from '../coordinators.ts';
-import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
+import { Coordinator, type CoordinatorOptions } from '../runtime/coordinator.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
-import type { PartitionWriter } from '../runtime/partition-writer.ts';
-import type { WriteOperation } from '../runtime/shard.ts';
+import type { ShardPorts, WriteOperation } from '../runtime/shard.ts';
 import { RAISE_STATE_LIMIT, stateUsage } from '../runtime/state-limits.ts';
 import type { Offset } from '../runtime/timeline.ts';
 import type { TransactionCoordinatorConfig } from './config.ts';
@@ -37,20 +31,14 @@ import { isStateName, STATES } from './states.ts';
 import { completed, isEnding, isEpochExhausted, partitionList, type Transaction } from './transaction.ts';
 import { type TransactionRecord, transactionRecordSerde } from './transaction-records.ts';
 import { TransactionShard } from './transaction-shard.ts';
-import { TransactionUpkeep } from './upkeep.ts';
+import { abortLate, expireIds } from './upkeep.ts';
 
-export interface TransactionCoordinatorOptions {
-  readonly writer: PartitionWriter;
-  readonly clock: Clock;
+export interface TransactionCoordinatorOptions extends CoordinatorOptions {
   /** The clock used to decide whether transactional IDs have expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<Clock, 'now'>;
-  readonly timeBudget: TimeBudget;
-  readonly image: () => MetadataImage;
-  readonly logger: Logger;
   readonly config: TransactionCoordinatorConfig;
   /** The current `samsa.coordinator.max.state.bytes`. Default: no limit. */
   readonly maxStateBytes?: () => number;
-  readonly numPartitions: () => number;
   /** Returns the cluster's finalized level of the `transaction.version` feature. */
   readonly transactionVersion: () => number;
   readonly producerIds: {
@@ -60,8 +48,6 @@ export interface TransactionCoordinatorOptions {
     take(): number;
   };
   readonly markers: MarkerChannel;
-  /** See `RunnerOptions.afterQueuedWork`. */
-  readonly afterQueuedWork?: (callback: () => void) => void;
 }
 
 /** How long to wait for a record to be committed. Apache Kafka uses the transaction's own timeout for this instead. */
@@ -77,67 +63,42 @@ const FATAL: readonly ErrorName[] = ['PRODUCER_FENCED', 'INVALID_TXN_STATE', 'IN
  * A coordinator that has been replaced without knowing it has outdated state, but cannot commit a record. So before it
  * gives a producer a final answer that changes nothing, it writes the unchanged state again.
  */
-export class TransactionCoordinator implements Coordinator {
+export class TransactionCoordinator extends Coordinator<TransactionShard, TransactionRecord> {
   readonly #options: TransactionCoordinatorOptions;
-  readonly #runtime: CoordinatorRuntime<TransactionShard, TransactionRecord>;
   readonly #endings: TransactionEndings;
-  readonly #upkeep: TransactionUpkeep;
 
   constructor(options: TransactionCoordinatorOptions) {
-    const { writer, clock, timeBudget, image, logger, config, markers, transactionVersion } = options;
-    this.#options = options;
-
-    this.#runtime = new CoordinatorRuntime({
-      writer,
-      clock,
-      timeBudget,
-      image,
-      logger,
+    const { clock, logger, config, markers, transactionVersion } = options;
+    super(options, {
       topic: TRANSACTION_STATE_TOPIC,
       serde: transactionRecordSerde(transactionVersion),
-      buildShard: (ports) => new TransactionShard(ports, (shard) => this.#continueEndings(shard)),
       // A completion record shares its batch, and so its flush, with the requests that have been waiting for it.
       appendLingerMs: -1,
-      afterQueuedWork: options.afterQueuedWork,
       writeTimeoutMs: WRITE_TIMEOUT_MS,
       compression: 'none',
       loadBufferBytes: config.loadBufferBytes,
-      readsAtOnce: config.readsAtOnce,
     });
-
+    this.#options = options;
     this.#endings = new TransactionEndings({
       clock,
       logger,
       markers,
-      coordinatorEpoch: (transactionalId) => this.#runtime.leaderEpoch(this.partitionFor(transactionalId)),
+      coordinatorEpoch: (transactionalId) => this.runtime.leaderEpoch(this.partitionFor(transactionalId)),
       complete: (...ending) => this.#complete(...ending),
     });
-
-    this.#upkeep = new TransactionUpkeep({
-      clock,
-      expiryClock: options.expiryClock ?? clock,
-      logger,
-      config,
-      runtime: this.#runtime,
-      abort: (transactionalId, transaction) => this.#abort(transactionalId, transaction),
-    });
   }
 
-  partitionFor(transactionalId: string): number {
-    return partitionForKey(transactionalId, this.#options.numPartitions());
+  protected buildShard(ports: ShardPorts<TransactionRecord>): TransactionShard {
+    return new TransactionShard(ports, (shard) => this.#continueEndings(shard));
   }
 
-  elect(partition: number, leaderEpoch: number): Promise<void> {
-    this.#upkeep.begin();
-    return this.#runtime.elect(partition, leaderEpoch);
+  protected override beginUpkeep(tasks: BackgroundTasks): void {
+    const { clock, expiryClock = clock, logger, config } = this.#options;
+    const options = { runtime: this.runtime, clock, expiryClock, logger, config };
+    const abort = this.#abort.bind(this);
+    tasks.every(config.timeoutCheckIntervalMs, 'transaction timeout check', () => abortLate(options, abort));
+    tasks.every(config.expiryCheckIntervalMs, 'transactional ID expiration', () => expireIds(options));
   }
-
-  resign(partition: number, leaderEpoch: number | null): void {
-    this.#runtime.resign(partition, leaderEpoch);
-  }
-
-  /** Topic changes need no handling, because markers are skipped for partitions that no longer exist. */
-  async topicsChanged(): Promise<void> {}
 
   /**
    * Resolves with the producer ID and epoch. Rejects with CONCURRENT_TRANSACTIONS if an open transaction must be
@@ -174,7 +135,7 @@ export class TransactionCoordinator implements Coordinator {
     const { transactionalId, partitions } = request;
     try {
       requireId(transactionalId);
-      const isVerified = await this.#runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
+      const isVerified = await this.runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
         hasPartitions(transactions.get(transactionalId, committed), request),
       );
       if (isVerified) return partitions.map(() => 'NONE');
@@ -202,37 +163,23 @@ export class TransactionCoordinator implements Coordinator {
     );
   }
 
-  /** The partitions that are fully loaded. A `list` call without an `await` in between covers all of them. */
-  coverage(): Coverage {
-    return this.#runtime.coverage();
-  }
-
   /** Lists the transactional IDs that this broker coordinates. */
   async list(filter: TransactionFilter): Promise<TransactionList> {
     const unknownStates = filter.states.filter((name) => !isStateName(name));
     const matches = matching(filter, this.#options.clock.now());
-    const outcomes = await Promise.allSettled(
-      this.#runtime.readAll((shard, committed) => listTransactions(shard, matches, committed)),
-    );
-    const transactions = outcomes.flatMap((outcome) => {
-      if (outcome.status === 'fulfilled') return outcome.value;
-      // If this broker has just lost leadership of the partition, skip it. The new coordinator will list its
-      // transactions.
-      if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
-      throw outcome.reason;
-    });
+    const transactions = await this.runtime.listAll((shard, committed) => listTransactions(shard, matches, committed));
     return { transactions, unknownStates };
   }
 
   async summary(): Promise<TransactionSummary> {
-    const found = await fulfilled(this.#runtime.peekAll(({ transactions }) => [...transactions.values()]));
+    const found = await fulfilled(this.runtime.peekAll(({ transactions }) => [...transactions.values()]));
     return summarize(found.flat(), this.#options.clock.now());
   }
 
   /** Describes the state of a transactional ID. Rejects with TRANSACTIONAL_ID_NOT_FOUND if the ID is unknown. */
   async describe(transactionalId: string): Promise<DescribedTransaction> {
     requireId(transactionalId);
-    const transaction = await this.#runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
+    const transaction = await this.runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
       transactions.get(transactionalId, committed),
     );
     if (transaction === undefined) {
@@ -251,14 +198,9 @@ export class TransactionCoordinator implements Coordinator {
     };
   }
 
-  stopWaiting(): void {
-    this.#runtime.stopWaiting();
-  }
-
-  shutdown(): void {
-    this.#upkeep.stop();
+  override shutdown(): void {
     this.#endings.close();
-    this.#runtime.close();
+    super.shutdown();
   }
 
   /** Runs an operation, after waiting for any outstanding markers of the previous transaction. */
@@ -299,13 +241,13 @@ export class TransactionCoordinator implements Coordinator {
         onCompleted: isEnding(next) ? (error) => this.#onDecided(transactionalId, next, error) : undefined,
       };
     };
-    const result = await this.#runtime.write(name, this.partitionFor(transactionalId), decide);
+    const result = await this.runtime.write(name, this.partitionFor(transactionalId), decide);
     if (result instanceof KafkaError) throw result;
     return result;
   }
 
   usage(): LimitUsage {
-    const used = this.#runtime.sum(({ transactions }) => transactions.size);
+    const used = this.runtime.sum(({ transactions }) => transactions.size);
     return stateUsage('transactionalIds', used, this.#options.maxStateBytes?.() ?? Number.POSITIVE_INFINITY);
   }
 
@@ -345,7 +287,7 @@ export class TransactionCoordinator implements Coordinator {
     for (;;) {
       try {
         // Wait for all earlier writes to be committed by issuing a write that has no records.
-        const isCurrent = await this.#runtime.write(
+        const isCurrent = await this.runtime.write(
           'await-decision',
           this.partitionFor(transactionalId),
           ({ transactions }) => ({ records: [], response: transactions.get(transactionalId) === transaction }),

@@ -1,4 +1,3 @@
-import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
@@ -15,81 +14,55 @@ export interface UpkeepOptions {
   readonly expiryClock: Pick<Clock, 'now'>;
   readonly logger: Logger;
   readonly config: TransactionCoordinatorConfig;
-  /** Aborts a transaction and fences its producer. Resolves with false if its state has changed in the meantime. */
-  readonly abort: (transactionalId: string, transaction: Transaction) => Promise<boolean>;
 }
 
 /** The maximum number of transactions listed in a log message, in case many producers fail at once. */
 const MAX_NAMED = 10;
 
-/** Aborts timed-out transactions and removes expired transactional IDs. */
-export class TransactionUpkeep {
-  readonly #options: UpkeepOptions;
-  readonly #tasks: BackgroundTasks;
-  #hasBegun = false;
-
-  constructor(options: UpkeepOptions) {
-    this.#options = options;
-    this.#tasks = new BackgroundTasks(options.clock, options.logger);
+/**
+ * Aborts timed-out transactions.
+ * @param abort also fences the producer, and resolves with false if the transaction has changed in the meantime
+ */
+export async function abortLate(
+  { runtime, clock, logger }: UpkeepOptions,
+  abort: (transactionalId: string, transaction: Transaction) => Promise<boolean>,
+): Promise<void> {
+  const nowMs = clock.now();
+  const late = await fulfilled(
+    runtime.peekAll(({ transactions }) =>
+      [...transactions.entries()].filter(([, transaction]) => isLate(transaction, nowMs)),
+    ),
+  );
+  const aborted: object[] = [];
+  const attempts = late.flat().map(async ([transactionalId, transaction]) => {
+    const { producerId, producerEpoch, timeoutMs } = transaction;
+    if (await abort(transactionalId, transaction)) {
+      aborted.push({ transactionalId, producerId, producerEpoch, timeoutMs });
+    }
+  });
+  const failed = (await Promise.allSettled(attempts)).find((outcome) => outcome.status === 'rejected');
+  if (aborted.length > 0) {
+    const fields = { count: aborted.length, transactions: aborted.slice(0, MAX_NAMED) };
+    logger.warn(fields, 'aborted timed-out transactions');
   }
-
-  /**
-   * Starts the periodic checks. This is not called at startup, because a broker that coordinates no transactions does
-   * not need them.
-   */
-  begin(): void {
-    if (this.#hasBegun) return;
-    this.#hasBegun = true;
-    const { timeoutCheckIntervalMs, expiryCheckIntervalMs } = this.#options.config;
-    this.#tasks.every(timeoutCheckIntervalMs, 'transaction timeout check', () => this.#abortLate());
-    this.#tasks.every(expiryCheckIntervalMs, 'transactional ID expiration', () => this.#expire());
+  if (failed !== undefined) {
+    logger.warn({ err: failed.reason }, 'failed to abort timed-out transactions; retrying');
   }
+}
 
-  stop(): void {
-    this.#hasBegun = true;
-    this.#tasks.stop();
-  }
-
-  async #abortLate(): Promise<void> {
-    const { runtime, clock, logger, abort } = this.#options;
-    const nowMs = clock.now();
-    const late = await fulfilled(
-      runtime.peekAll(({ transactions }) =>
-        [...transactions.entries()].filter(([, transaction]) => isLate(transaction, nowMs)),
-      ),
-    );
-    const aborted: object[] = [];
-    const attempts = late.flat().map(async ([transactionalId, transaction]) => {
-      const { producerId, producerEpoch, timeoutMs } = transaction;
-      if (await abort(transactionalId, transaction)) {
-        aborted.push({ transactionalId, producerId, producerEpoch, timeoutMs });
+export async function expireIds({ runtime, expiryClock, config, logger }: UpkeepOptions): Promise<void> {
+  const beforeMs = expiryClock.now() - config.idExpirationMs;
+  const removed = await fulfilled(
+    runtime.writeAll('expire-transactional-ids', ({ transactions }) => {
+      const records: TransactionRecord[] = [];
+      for (const [transactionalId, { state, updatedMs }] of transactions.entries()) {
+        if (STATES[state].isIdle && updatedMs <= beforeMs) records.push({ transactionalId, transaction: null });
       }
-    });
-    const failed = (await Promise.allSettled(attempts)).find((outcome) => outcome.status === 'rejected');
-    if (aborted.length > 0) {
-      const fields = { count: aborted.length, transactions: aborted.slice(0, MAX_NAMED) };
-      logger.warn(fields, 'aborted timed-out transactions');
-    }
-    if (failed !== undefined) {
-      logger.warn({ err: failed.reason }, 'failed to abort timed-out transactions; retrying');
-    }
-  }
-
-  async #expire(): Promise<void> {
-    const { runtime, expiryClock, config, logger } = this.#options;
-    const beforeMs = expiryClock.now() - config.idExpirationMs;
-    const removed = await fulfilled(
-      runtime.writeAll('expire-transactional-ids', ({ transactions }) => {
-        const records: TransactionRecord[] = [];
-        for (const [transactionalId, { state, updatedMs }] of transactions.entries()) {
-          if (STATES[state].isIdle && updatedMs <= beforeMs) records.push({ transactionalId, transaction: null });
-        }
-        return { records, response: records.length, isDivisible: true };
-      }),
-    );
-    const tombstones = removed.reduce((sum, count) => sum + count, 0);
-    if (tombstones > 0) logger.info({ tombstones }, 'removed expired transactional IDs');
-  }
+      return { records, response: records.length, isDivisible: true };
+    }),
+  );
+  const tombstones = removed.reduce((sum, count) => sum + count, 0);
+  if (tombstones > 0) logger.info({ tombstones }, 'removed expired transactional IDs');
 }
 
 /** Whether an open transaction has exceeded its timeout. Two-phase commit transactions never time out. */

@@ -481,10 +481,13 @@ describe('a new coordinator whose high watermark lags', () => {
 
   it('holds reads until the loaded records are committed', async () => {
     const { runtime, writer, read } = await lagging();
-    const reads = [read('a'), ...runtime.readAll((shard, committed) => shard.counters.get('a', committed))];
+    const reads: Promise<unknown>[] = [
+      read('a'),
+      runtime.listAll((shard, committed) => [shard.counters.get('a', committed)]),
+    ];
     expect(await Promise.all(reads.map(outcome))).toEqual(['pending', 'pending']);
     writer.commit(0);
-    expect(await Promise.all(reads.map(outcome))).toEqual([3, 3]);
+    expect(await Promise.all(reads.map(outcome))).toEqual([3, [3]]);
   });
 
   it('serves the loaded records, but no later ones, if they are still not committed after five seconds', async () => {
