@@ -50,7 +50,7 @@ function watchShard(shard: Shard<unknown>, progress: Progress): void {
   };
   shard.onReverted = () => {
     progress.latest = { endOffset: 0 };
-    prototype.onReverted.call(shard);
+    prototype.onReverted?.call(shard);
   };
 }
 

@@ -124,7 +124,7 @@ export class AppendPipeline<R> {
   endTransaction(end: TransactionEnd, completion: Completion): void {
     const batch = this.#addBatch({ kind: 'end', end });
     batch.addCompletion(completion);
-    this.#options.shard.replayEndTransaction(end.producerId, end.committed);
+    this.#options.shard.replayEndTransaction?.(end.producerId, end.committed);
     this.#flush();
     if (!completion.isDone) this.#timeouts.add(completion);
   }
@@ -154,7 +154,7 @@ export class AppendPipeline<R> {
       });
     } catch (failure) {
       completion.complete(toKafkaError(failure));
-      this.#options.shard.onReverted();
+      this.#options.shard.onReverted?.();
       return;
     }
 
@@ -325,7 +325,7 @@ export class AppendPipeline<R> {
     if (first !== undefined) failAll(first, error);
     const laterError = batch.transaction === null ? error : TRANSACTION_REJECTED;
     for (const each of later) failAll(each, laterError);
-    this.#options.shard.onReverted();
+    this.#options.shard.onReverted?.();
   }
 }
 

@@ -73,7 +73,7 @@ function replayBatch<R>(options: LoadOptions<R>, batch: BatchView): number {
     if (batch.isControl) {
       const type = controlType(record);
       if (type !== 'commit' && type !== 'abort') continue;
-      shard.replayEndTransaction(batch.producerId, type === 'commit');
+      shard.replayEndTransaction?.(batch.producerId, type === 'commit');
       continue;
     }
     const decoded = serde.decode(record.key, record.value);

@@ -149,7 +149,7 @@ export class ShardRunner<S extends Shard<R>, R> {
   stopWaiting(): void {
     this.#enqueue(() => {
       this.#isStopping = true;
-      this.#live?.shard.onStopping();
+      this.#live?.shard.onStopping?.();
       this.#live?.pipeline?.stopWaiting(notCoordinator(`partition ${this.partition.partition} any more`));
       if (this.#live !== null) this.#releaseReads(this.#live);
     });
@@ -170,19 +170,16 @@ export class ShardRunner<S extends Shard<R>, R> {
     operation: WriteOperation<S, R, T>,
     producer: TransactionalProducer | null = null,
   ): Promise<T> {
-    return this.#schedule(name, operation, (pipeline, write, shard) => {
+    return this.#schedule(name, (pipeline, write, shard) => {
       if (producer !== null) pipeline.checkNotEnding(producer);
-      pipeline.append(write.decide(shard), write, producer);
+      write.decision = operation(shard);
+      pipeline.append(write.decision, write, producer);
     });
   }
 
   /** Writes a transaction marker and applies it to the state. */
   endTransaction(end: TransactionEnd): Promise<void> {
-    const nothing = (): Decision<R, void> => ({ records: [], response: undefined });
-    return this.#schedule('end-transaction', nothing, (pipeline, write, shard) => {
-      write.decide(shard);
-      pipeline.endTransaction(end, write);
-    });
+    return this.#schedule('end-transaction', (pipeline, write) => pipeline.endTransaction(end, write));
   }
 
   /** Runs a read. On a new leader, it first waits briefly for the loaded records to be committed. */
@@ -241,13 +238,25 @@ export class ShardRunner<S extends Shard<R>, R> {
   /** Queues an operation; `run` executes it and appends its records. */
   #schedule<T>(
     name: string,
-    operation: WriteOperation<S, R, T>,
-    run: (pipeline: AppendPipeline<R>, write: PendingWrite<S, R, T>, shard: S) => void,
+    run: (pipeline: AppendPipeline<R>, write: PendingWrite<R, T>, shard: S) => void,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      const onCallbackFailure = (failure: unknown): void =>
-        this.#logger.error({ err: failure, operation: name }, 'operation completion callback failed');
-      const write = new PendingWrite<S, R, T>({ name, operation, resolve, reject, onCallbackFailure });
+      const write: PendingWrite<R, T> = {
+        name,
+        isDone: false,
+        decision: undefined,
+        complete: (error) => {
+          if (write.isDone) return;
+          write.isDone = true;
+          try {
+            write.decision?.onCompleted?.(error);
+          } catch (err) {
+            this.#logger.error({ err, operation: name }, 'operation completion callback failed');
+          }
+          if (error === null) resolve(write.decision?.response as T);
+          else reject(error);
+        },
+      };
       this.#enqueue(() => {
         try {
           const { shard, pipeline } = this.#activeOrThrow();
@@ -414,55 +423,14 @@ export class ShardRunner<S extends Shard<R>, R> {
     live.timers.close();
     live.background.close();
     live.pipeline?.close(notCoordinator(`partition ${this.partition.partition} any more`));
-    live.shard.onUnloaded();
+    live.shard.onUnloaded?.();
     this.#releaseReads(live);
   }
 }
 
-/** Tracks a write operation from request to response, and completes it only once. */
-class PendingWrite<S, R, T> implements Completion {
-  readonly name: string;
-  readonly #operation: WriteOperation<S, R, T>;
-  readonly #resolve: (response: T) => void;
-  readonly #reject: (error: KafkaError) => void;
-  readonly #onCallbackFailure: (failure: unknown) => void;
-  #decision: Decision<R, T> | null = null;
-  #isDone = false;
-
-  constructor(options: {
-    readonly name: string;
-    readonly operation: WriteOperation<S, R, T>;
-    readonly resolve: (response: T) => void;
-    readonly reject: (error: KafkaError) => void;
-    /** Called if a decision's `onCompleted` throws. */
-    readonly onCallbackFailure: (failure: unknown) => void;
-  }) {
-    this.name = options.name;
-    this.#operation = options.operation;
-    this.#resolve = options.resolve;
-    this.#reject = options.reject;
-    this.#onCallbackFailure = options.onCallbackFailure;
-  }
-
-  get isDone(): boolean {
-    return this.#isDone;
-  }
-
-  decide(shard: S): Decision<R, T> {
-    this.#decision = this.#operation(shard);
-    return this.#decision;
-  }
-
-  complete(error: KafkaError | null): void {
-    if (this.#isDone) return;
-    this.#isDone = true;
-    const decision = this.#decision;
-    try {
-      decision?.onCompleted?.(error);
-    } catch (failure) {
-      this.#onCallbackFailure(failure);
-    }
-    if (error !== null) this.#reject(error);
-    else if (decision !== null) this.#resolve(decision.response);
-  }
+/** A write operation from request to response. */
+interface PendingWrite<R, T> extends Completion {
+  isDone: boolean;
+  /** Undefined until the operation has run, and for a transaction marker, which has no response. */
+  decision: Decision<R, T> | undefined;
 }

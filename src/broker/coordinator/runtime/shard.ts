@@ -16,18 +16,18 @@ import type { Offset, SnapshotRegistry } from './timeline.ts';
 export interface Shard<R> {
   /** `timestampMs` is the record's timestamp in the log, so it is the same each time that the record is replayed. */
   replay(offset: Offset, producerId: number, record: R, timestampMs: number): void;
-  replayEndTransaction(producerId: number, committed: boolean): void;
+  replayEndTransaction?(producerId: number, committed: boolean): void;
   /** Called once the whole log has been replayed. Operations may run from then on. */
   onLoaded(): void;
   /** Called after uncommitted records were reverted. Must update any state kept outside timeline structures. */
-  onReverted(): void;
+  onReverted?(): void;
   /**
    * Called when the broker starts shutting down. Must fail with NOT_COORDINATOR all requests that are waiting, and any
    * later requests that would have to wait.
    */
-  onStopping(): void;
+  onStopping?(): void;
   /** Called when the state is discarded. Must fail waiting requests with NOT_COORDINATOR. */
-  onUnloaded(): void;
+  onUnloaded?(): void;
 }
 
 export interface RecordSerde<R> {

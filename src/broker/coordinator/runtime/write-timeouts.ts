@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { Ring } from '../../../common/collections/ring.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Completion } from './deferred-queue.ts';
 
@@ -12,12 +13,8 @@ export class WriteTimeouts {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #enqueue: (work: () => void) => void;
-  /**
-   * The deadlines of the writes, earliest first. The entries before index `#first` belong to writes that have already
-   * completed.
-   */
-  #deadlines: Deadline[] = [];
-  #first = 0;
+  /** The deadlines of the writes, earliest first. */
+  readonly #deadlines = new Ring<Deadline>();
   #timer: Timer | null = null;
 
   constructor(clock: Clock, timeoutMs: number, enqueue: (work: () => void) => void) {
@@ -35,22 +32,16 @@ export class WriteTimeouts {
   close(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#deadlines = [];
-    this.#first = 0;
+    this.#deadlines.clear();
   }
 
+  /** Drops the entries of completed writes, which would otherwise keep their requests and records in memory. */
   #skipDone(): void {
-    while (this.#deadlines[this.#first]?.completion.isDone === true) this.#first += 1;
-    // Drop the entries of completed writes, because an idle partition would otherwise keep their requests and records
-    // in memory.
-    if (this.#first > 0 && this.#first * 2 >= this.#deadlines.length) {
-      this.#deadlines = this.#deadlines.slice(this.#first);
-      this.#first = 0;
-    }
+    while (this.#deadlines.at(0)?.completion.isDone === true) this.#deadlines.shift();
   }
 
   #arm(): void {
-    const first = this.#deadlines[this.#first];
+    const first = this.#deadlines.at(0);
     if (this.#timer !== null || first === undefined) return;
     this.#timer = this.#clock.after(first.deadlineMs - this.#clock.monotonic(), () => {
       this.#timer = null;
@@ -60,14 +51,13 @@ export class WriteTimeouts {
 
   #expire(): void {
     const nowMs = this.#clock.monotonic();
-    for (let next = this.#deadlines[this.#first]; next !== undefined; next = this.#deadlines[this.#first]) {
+    for (let next = this.#deadlines.at(0); next !== undefined; next = this.#deadlines.at(0)) {
       if (next.deadlineMs > nowMs && !next.completion.isDone) break;
-      this.#first += 1;
+      this.#deadlines.shift();
       next.completion.complete(
         new KafkaError('REQUEST_TIMED_OUT', `the write was not committed within ${this.#timeoutMs} ms`),
       );
     }
-    this.#skipDone();
     this.#arm();
   }
 }

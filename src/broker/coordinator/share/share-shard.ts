@@ -110,12 +110,6 @@ export class ShareShard implements Shard<ShareRecord> {
     }
     return { records, response: undefined, isDivisible: true };
   }
-
-  // These methods do nothing, because share state records are never transactional, and the shard has no waiting requests.
-  replayEndTransaction(): void {}
-  onReverted(): void {}
-  onStopping(): void {}
-  onUnloaded(): void {}
 }
 
 /** An initialization stores the leader epoch 0 whatever the partition's epoch is, so that value proves nothing. */

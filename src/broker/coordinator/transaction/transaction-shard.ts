@@ -18,15 +18,7 @@ export class TransactionShard implements Shard<TransactionRecord> {
     else this.transactions.set(transactionalId, transaction);
   }
 
-  /** A no-op, because __transaction_state records are never written in a transaction. */
-  replayEndTransaction(): void {}
-
   onLoaded(): void {
     this.#onLoaded(this);
   }
-
-  // These methods do nothing, because all state is kept in the timeline map and the shard has no waiting requests.
-  onReverted(): void {}
-  onStopping(): void {}
-  onUnloaded(): void {}
 }
