@@ -9,6 +9,4 @@ export const heartbeat = handler({
     await broker.groups.heartbeat(request);
     return {};
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

@@ -25,6 +25,4 @@ export const leaveGroup = handler({
       })),
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

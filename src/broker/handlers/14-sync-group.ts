@@ -22,6 +22,4 @@ export const syncGroup = handler({
     const { error, ...assigned } = await broker.groups.sync({ ...request, assignments });
     return { errorCode: ErrorCode[error], ...assigned };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

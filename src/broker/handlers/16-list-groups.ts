@@ -18,6 +18,4 @@ export const listGroups = handler({
       coverage,
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

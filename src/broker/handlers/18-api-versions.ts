@@ -45,8 +45,6 @@ export const apiVersions = handler({
           }),
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });
 
 type Request = Decoded<typeof apiVersionsRequest>;

@@ -14,6 +14,4 @@ export const describeAcls = handler({
     const resources = byResource(matching(broker.image(), aclFilter(request)));
     return { errorCode: ErrorCode.NONE, resources };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

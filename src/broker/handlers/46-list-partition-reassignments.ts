@@ -23,6 +23,4 @@ export const listPartitionReassignments = handler({
       })),
     })),
   }),
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

@@ -20,6 +20,4 @@ export const offsetDelete = handler({
     );
     return { topics: responses.map(({ name, partitions }) => ({ name, partitions })) };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

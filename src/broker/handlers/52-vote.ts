@@ -25,6 +25,4 @@ export const vote = handler({
       ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

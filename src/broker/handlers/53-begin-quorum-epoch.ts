@@ -18,6 +18,4 @@ export const beginQuorumEpoch = handler({
       ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

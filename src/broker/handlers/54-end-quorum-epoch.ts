@@ -28,6 +28,4 @@ export const endQuorumEpoch = handler({
       ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

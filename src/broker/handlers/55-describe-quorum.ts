@@ -53,6 +53,4 @@ export const describeQuorum = handler({
       ...(apiVersion < 2 ? {} : { nodes: listeners }),
     };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

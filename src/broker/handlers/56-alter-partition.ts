@@ -49,6 +49,4 @@ export const alterPartition = handler({
       })),
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

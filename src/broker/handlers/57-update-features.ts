@@ -28,6 +28,4 @@ export const updateFeatures = handler({
     const results = updates.map(({ feature }) => ({ feature, errorCode: ErrorCode.NONE, errorMessage: 'NONE' }));
     return { errorCode: ErrorCode.NONE, errorMessage: null, ...(apiVersion < 2 ? { results } : {}) };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

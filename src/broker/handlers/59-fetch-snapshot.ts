@@ -35,6 +35,4 @@ export const fetchSnapshot = handler({
       ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

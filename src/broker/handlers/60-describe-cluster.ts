@@ -38,8 +38,6 @@ export const describeCluster = handler({
         : {}),
     };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });
 
 function checkEndpointType(

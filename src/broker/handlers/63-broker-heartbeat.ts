@@ -22,6 +22,4 @@ export const brokerHeartbeat = handler({
     const { isCaughtUp, isFenced, shouldShutDown } = await broker.controller.brokerHeartbeat(heartbeat, context);
     return { errorCode: ErrorCode.NONE, isCaughtUp, isFenced, shouldShutDown };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

@@ -13,6 +13,4 @@ export const unregisterBroker = handler({
     await broker.controller.unregisterBroker(brokerId);
     return { errorCode: ErrorCode.NONE };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

@@ -46,8 +46,6 @@ export const listTransactions = handler({
     const isUnfiltered = asksCoverage && visible.length === transactions.length && mayAbort();
     return { unknownStateFilters: unknownStates, transactionStates, coverage, isUnfiltered };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });
 
 async function withMatchingId(transactions: readonly ListedTransaction[], pattern: string, match: PatternMatcher) {

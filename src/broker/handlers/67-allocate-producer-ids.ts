@@ -13,6 +13,4 @@ export const allocateProducerIds = handler({
     const { first, count } = await broker.controller.write((state) => decide(state, brokerId, brokerEpoch));
     return { errorCode: ErrorCode.NONE, producerIdStart: first, producerIdLen: count };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

@@ -26,6 +26,4 @@ export const consumerGroupHeartbeat = handler({
       match: matcherFor(broker, context, 're2'),
     });
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

@@ -18,6 +18,4 @@ export const controllerRegistration = handler({
     await broker.controller.write((state) => decide(state, { ...registration, endPoints: listeners }));
     return { errorCode: ErrorCode.NONE };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

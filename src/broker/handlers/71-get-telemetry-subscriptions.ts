@@ -30,6 +30,4 @@ export const getTelemetrySubscriptions = handler({
       requestedMetrics: subscription.metrics,
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

@@ -14,6 +14,4 @@ export const pushTelemetry = handler({
     await broker.clientMetrics.push(request, clientDescription(context, broker));
     return { errorCode: ErrorCode.NONE };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

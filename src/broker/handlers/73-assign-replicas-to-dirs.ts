@@ -32,6 +32,4 @@ export const assignReplicasToDirs = handler({
       })),
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

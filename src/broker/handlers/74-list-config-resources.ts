@@ -28,8 +28,6 @@ export const listConfigResources = handler({
       ),
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });
 
 function names(wanted: number, { listenerName }: RequestContext, broker: BrokerContext): string[] {

@@ -90,10 +90,6 @@ export const shareFetch = handler({
     if (hasManyResults) await broker.timeBudget.slices().pause();
     return response;
   },
-
-  failed(_request, { errorCode, message }) {
-    return { errorCode, errorMessage: message };
-  },
 });
 
 function checkLimits({ isRenewAck, maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode }: Request): void {

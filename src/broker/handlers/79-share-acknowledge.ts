@@ -41,8 +41,4 @@ export const shareAcknowledge = handler({
       nodeEndpoints: moved.length > 0 ? nodeEndpointsOf(moved, context, broker) : [],
     };
   },
-
-  failed(_request, { errorCode, message }) {
-    return { errorCode, errorMessage: message };
-  },
 });

@@ -20,6 +20,4 @@ export const addRaftVoter = handler({
     });
     return { errorCode: ErrorCode[error], errorMessage: message };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

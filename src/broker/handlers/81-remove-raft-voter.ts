@@ -14,6 +14,4 @@ export const removeRaftVoter = handler({
     const { error, message } = await broker.quorum.removeVoter({ clusterId, voter });
     return { errorCode: ErrorCode[error], errorMessage: message };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

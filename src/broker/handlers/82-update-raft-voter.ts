@@ -25,6 +25,4 @@ export const updateRaftVoter = handler({
       currentLeader: { leaderId, leaderEpoch, ...(at === undefined ? {} : { host: at.host, port: at.port }) },
     };
   },
-
-  failed: (_request, { errorCode }) => ({ errorCode }),
 });

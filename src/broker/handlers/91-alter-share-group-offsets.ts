@@ -63,6 +63,4 @@ export const alterShareGroupOffsets = handler({
     }));
     return { responses };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

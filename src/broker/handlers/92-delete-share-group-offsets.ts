@@ -41,6 +41,4 @@ export const deleteShareGroupOffsets = handler({
     });
     return { responses };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

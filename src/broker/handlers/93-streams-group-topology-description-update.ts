@@ -18,6 +18,4 @@ export const streamsGroupTopologyDescriptionUpdate = handler({
       'Samsa does not store topology descriptions; the group works without one',
     );
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

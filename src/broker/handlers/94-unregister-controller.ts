@@ -17,6 +17,4 @@ export const unregisterController = handler({
     });
     return { errorCode: ErrorCode.NONE };
   },
-
-  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
 });

@@ -94,12 +94,19 @@ export interface Pieces<Req extends Message = Message> {
 
 export { CloseConnection } from './request-context.ts';
 
+/** `failed` may be left out if the response has a top-level error code. */
+type Definition<Req extends Message, Res extends Message> = Omit<Handler<Req, Res>, 'request' | 'response' | 'failed'> &
+  ('errorCode' extends keyof Res['fields'] ? unknown : Pick<Handler<Req, Res>, 'failed'>) &
+  Partial<Pick<Handler<Req, Res>, 'failed'>>;
+
 /** Declares a handler and infers its message types from `api`. */
-export function handler<Req extends Message, Res extends Message>({
-  api: [request, response],
-  ...definition
-}: { readonly api: readonly [Req, Res] } & Omit<Handler<Req, Res>, 'request' | 'response'>): Handler<Req, Res> {
-  const declared = { request, response, ...definition };
+export function handler<Req extends Message, Res extends Message>(
+  definition: { readonly api: readonly [Req, Res] } & Definition<Req, Res>,
+): Handler<Req, Res> {
+  const [request, response] = definition.api;
+  const failed: Handler<Req, Res>['failed'] = (_request, { errorCode, message }) =>
+    Object('errorMessage' in response.fields ? { errorCode, errorMessage: message } : { errorCode });
+  const declared: Handler<Req, Res> = { request, response, failed, ...definition };
   if (!declared.fencesMirrorCoordinator) return declared;
 
   return {

@@ -5,7 +5,6 @@ import type { BrokerContext } from '../context.ts';
 /** What all handlers of Samsa's own APIs declare (ADR 0200). Other clients must see the same ApiVersions as in Kafka. */
 export const SAMSA_HANDLER = {
   isAdvertised: (_broker: unknown, clientSoftware: string) => clientSoftware === SOFTWARE_NAME,
-  failed: (_request: unknown, { errorCode, message }: KafkaError) => ({ errorCode, errorMessage: message }),
 };
 
 /** @throws UNSUPPORTED_VERSION if diagnostics are off, so that clients treat the broker like one of Apache Kafka */
