@@ -12,10 +12,10 @@ import { resetMetadata } from '../../src/broker/metadata/control/reset-control.t
 import { alterScramCredentials } from '../../src/broker/metadata/control/scram-control.ts';
 import { createToken, expireToken, renewToken } from '../../src/broker/metadata/control/token-control.ts';
 import { createPartitions, createTopics, deleteTopics } from '../../src/broker/metadata/control/topic-control.ts';
-import type { Controller } from '../../src/broker/metadata/controller.ts';
 import type { MetadataImage } from '../../src/broker/metadata/image/image.ts';
+import type { QuorumController } from '../../src/broker/metadata/quorum-controller.ts';
 
-export function requestsTo(controller: Controller) {
+export function requestsTo(controller: QuorumController) {
   /**
    * Adapters that call a controller decision function with the platform dependencies (`DecisionPorts`) that it needs:
    * all of them, one, or none.

@@ -24,10 +24,10 @@ import type { TransactionCoordinator } from '../coordinator/transaction/transact
 import type { ProducerConnections } from '../log/admission/producer-connections.ts';
 import type { TransactionalWrites } from '../log/admission/transactional-writes.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
-import type { Controller } from '../metadata/controller.ts';
 import type { ControllerConfig } from '../metadata/controller-config.ts';
 import type { CreatableTopic } from '../metadata/controller-requests.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
+import type { QuorumController } from '../metadata/quorum-controller.ts';
 import type { KRaftNode } from '../raft/kraft-node.ts';
 import type { FetchMemory } from '../replication/fetch-memory.ts';
 import type { FetchSessionCache } from '../replication/fetch-session.ts';
@@ -170,7 +170,7 @@ export interface ControllerContext {
   readonly loggers: Pick<LoggerLevels, 'has' | 'setLevel'>;
   /** The buffer pool used for large network frames and cached record batches. */
   readonly buffers: BufferPool;
-  readonly controller: Controller;
+  readonly controller: QuorumController;
   readonly quorum: KRaftNode;
   readonly clientMetrics: { readonly isConfigured: boolean };
   readonly servedApis: readonly ServedApi[];

@@ -8,12 +8,12 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import { type Random, randomUuid } from '../../common/platform/random.ts';
 import { NO_BROKER_EPOCH } from '../log/directories/clean-shutdown.ts';
 import type { Peer } from '../raft/messages.ts';
-import type { Controller } from './controller.ts';
 import type { BrokerHeartbeatReply, BrokerHeartbeatRequest, BrokerRegistrationRequest } from './controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion, supportedFeatures } from './features.ts';
 import type { Endpoint, MetadataImage } from './image/image.ts';
 import type { LogEnd } from './log-ends.ts';
 import type { MetadataNode } from './metadata-node.ts';
+import type { QuorumController } from './quorum-controller.ts';
 
 type HeartbeatResult = Pick<BrokerHeartbeatReply, 'isFenced' | 'shouldShutDown'>;
 
@@ -23,7 +23,7 @@ export interface BrokerLifecycleOptions {
    * The connection to the active controller. It must not be shared with slow requests, because a broker whose
    * heartbeats are delayed gets fenced.
    */
-  readonly controller: Pick<Controller, 'registerBroker'> & {
+  readonly controller: Pick<QuorumController, 'registerBroker'> & {
     brokerHeartbeat(request: () => BrokerHeartbeatRequest): Promise<HeartbeatResult>;
     heartbeatTo(voter: Peer, request: BrokerHeartbeatRequest): Promise<HeartbeatResult>;
   };

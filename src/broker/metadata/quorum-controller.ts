@@ -30,7 +30,6 @@ import { assertPartitionInvariants } from './control/partition-invariants.ts';
 import { expiredTokens } from './control/token-control.ts';
 import { UncleanRecovery } from './control/unclean-recovery.ts';
 import { replaceUnreachableLeaders, unreachableBrokers } from './control/unreachable-leaders.ts';
-import type { Controller } from './controller.ts';
 import type { ControllerConfig } from './controller-config.ts';
 import type {
   BrokerHeartbeatReply,
@@ -70,8 +69,11 @@ export interface QuorumControllerOptions {
  * earlier ones, whether or not they are committed yet.
  * The controller never waits for image listeners. If an append fails, the controller reverts to the last committed
  * image and stops.
+ * Each request resolves once its records are committed, so a broker must wait for its own image to include them before
+ * it responds. Errors for individual items are in the response. If the whole request fails, it rejects with a
+ * `KafkaError` such as NOT_CONTROLLER or KAFKA_STORAGE_ERROR.
  */
-export class QuorumController implements Controller {
+export class QuorumController {
   readonly #options: QuorumControllerOptions;
   readonly #raft: KRaftNode;
   readonly #loader: MetadataLoader;
@@ -260,6 +262,7 @@ export class QuorumController implements Controller {
     this.#isIdle = true;
   }
 
+  /** If any update is invalid, nothing is changed and the promise rejects with INVALID_UPDATE_VERSION. */
   async updateFeatures(updates: FeatureUpdates): Promise<null> {
     const { minInsyncReplicas } = this.#options.config;
     await this.write((state) => {
@@ -309,6 +312,7 @@ export class QuorumController implements Controller {
     });
   }
 
+  /** @param connection lets the controller detect early that the broker's process has exited */
   brokerHeartbeat(request: BrokerHeartbeatRequest, connection?: BrokerConnection): Promise<BrokerHeartbeatReply> {
     const { brokerId, brokerEpoch, unreachableBrokers: reported = [] } = request;
     const reply = this.write((state) => {
@@ -378,6 +382,10 @@ export class QuorumController implements Controller {
     if (this.#state.offset === image.offset) this.#state = image;
   }
 
+  /**
+   * Runs `decide` on the latest state, including uncommitted changes, and writes the resulting records.
+   * @param clientId the sender of a request that mirrors use, for `fenceMirrorCoordinator`
+   */
   async write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>, clientId = ''): Promise<T> {
     if (!this.#isActive || !this.#raft.isLeader) {
       throw new KafkaError('NOT_CONTROLLER', 'this node is not the active controller');

@@ -34,7 +34,14 @@ import type { Peer } from '../raft/messages.ts';
 import type { NodeClient } from './node-client.ts';
 import { envelopeOf } from './user-link.ts';
 
-export interface ControllerChannelOptions extends ActiveControllerOptions {
+export interface ControllerChannelOptions {
+  /**
+   * The last known active controller; undefined during a failover. Throws if this node can no longer discover
+   * controllers.
+   */
+  readonly activeController: () => Peer | undefined;
+  readonly nodes: NodeClient;
+  readonly clock: Clock;
   /** `broker.session.timeout.ms`, used as the timeout for registrations and heartbeats. */
   readonly sessionTimeoutMs: number;
   /** Resolves when this broker has applied the metadata up to this offset. */
@@ -52,6 +59,7 @@ type Body<Req extends Message> = Encodable<Req> | (() => Encodable<Req>);
 
 /** The timeout for requests to the controller, which is the same as in Kafka. */
 const REQUEST_TIMEOUT_MS = 60_000;
+const RETRY_MS = 20;
 /** How many forwarded requests of one client are on their way at a time. Only the others can still be dropped. */
 const MAX_FORWARDED = 64;
 
@@ -68,12 +76,12 @@ type ConnectionName = 'heartbeats' | 'own' | 'forwarded';
  */
 export class ControllerChannel {
   readonly #options: ControllerChannelOptions;
-  readonly #controller: ActiveController;
   readonly #forwarded = new Semaphore({ perKey: MAX_FORWARDED });
+  #controllerId = -1;
+  #isClosed = false;
 
   constructor(options: ControllerChannelOptions) {
     this.#options = options;
-    this.#controller = new ActiveController(options);
   }
 
   /**
@@ -92,7 +100,7 @@ export class ControllerChannel {
       poolClientOf(context),
       () => {
         const timeoutMs = Math.max(0, REQUEST_TIMEOUT_MS - Math.round(this.#options.clock.monotonic() - sinceMs));
-        return this.#controller.send('forwarded', ENVELOPE, envelopeOf(requestSchema, request, context), timeoutMs);
+        return this.#send('forwarded', ENVELOPE, envelopeOf(requestSchema, request, context), timeoutMs);
       },
       { signal },
     );
@@ -202,7 +210,7 @@ export class ControllerChannel {
     const isRefused = ({ topics }: Decoded<typeof createTopicsResponse>): boolean =>
       topics.some(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER);
     const request = { topics: [topic], timeoutMs: REQUEST_TIMEOUT_MS, validateOnly: false };
-    const { topics } = await this.#controller.send('own', CREATE_TOPICS, request, REQUEST_TIMEOUT_MS, isRefused);
+    const { topics } = await this.#send('own', CREATE_TOPICS, request, REQUEST_TIMEOUT_MS, isRefused);
     const [created] = topics;
     if (created === undefined) {
       return new KafkaError('UNKNOWN_SERVER_ERROR', 'the controller response has no result for this resource');
@@ -219,73 +227,28 @@ export class ControllerChannel {
     throw new KafkaError('NOT_CONTROLLER', 'the controller does not currently know the metadata high watermark');
   }
 
-  /** Must be called whenever `activeController` changes. `controllerId` is −1 if there is no active controller. */
+  /**
+   * Must be called whenever `activeController` changes, with −1 if there is none. Abandons in-flight requests to the
+   * previous controller.
+   */
   controllerChanged(controllerId: number): void {
-    this.#controller.changed(controllerId);
+    if (controllerId !== this.#controllerId) this.#options.nodes.disconnect();
+    this.#controllerId = controllerId;
   }
 
   /** Closes the channel and rejects all pending requests. */
   close(): void {
-    this.#controller.close();
-  }
-
-  /** Sends a request to the controller, and rejects if the response has a top-level error. */
-  async #request<Req extends Message, Res extends Message>(
-    connection: ConnectionName,
-    api: Api<Req, Res>,
-    body: Body<Req>,
-    timeoutMs: number,
-  ): Promise<Decoded<Res>> {
-    const response = await this.#controller.send(connection, api, body, timeoutMs);
-    const errorCode =
-      'errorCode' in response && typeof response.errorCode === 'number' ? response.errorCode : ErrorCode.NONE;
-    const refused = refusal(errorCode, `the controller rejected ${api[0].name}: ${errorName(errorCode)}`);
-    if (refused !== null) throw refused;
-    return response;
-  }
-}
-
-function heartbeatBody({ cordonedDirectories, logEnds, missingHeads = [], ...heartbeat }: BrokerHeartbeatRequest) {
-  const unknownTaggedFields = logEnds && [...encodeLogEnds(logEnds), ...encodeMissingHeads(missingHeads)];
-  return { ...heartbeat, cordonedLogDirs: cordonedDirectories, unknownTaggedFields };
-}
-
-function refusal(errorCode: number, message: string): KafkaError | null {
-  return errorCode === ErrorCode.NONE ? null : new KafkaError(errorName(errorCode), message);
-}
-
-interface ActiveControllerOptions {
-  /**
-   * The last known active controller; undefined during a failover. Throws if this node can no longer discover
-   * controllers.
-   */
-  readonly activeController: () => Peer | undefined;
-  readonly nodes: NodeClient;
-  readonly clock: Clock;
-}
-
-const RETRY_MS = 20;
-
-/**
- * Sends requests to the active controller, whichever node that is. In-flight requests are retried if the controller
- * changes or the connection is lost. Corresponds to Kafka's `NodeToControllerRequestThread`.
- */
-class ActiveController {
-  readonly #options: ActiveControllerOptions;
-  #controllerId = -1;
-  #isClosed = false;
-
-  constructor(options: ActiveControllerOptions) {
-    this.#options = options;
+    this.#isClosed = true;
+    this.#options.nodes.close();
   }
 
   /**
-   * Sends a request to the active controller. Rejects with REQUEST_TIMED_OUT if no active controller responds in time.
-   * @param connection see `NodeClient.send`
+   * Sends a request to the active controller, whichever node that is, and again if the controller changes or the
+   * connection is lost. Rejects with REQUEST_TIMED_OUT if no active controller responds in time.
    * @param isRefused returns true for a response that shows that the node is not the active controller
    */
-  async send<Req extends Message, Res extends Message>(
-    connection: string,
+  async #send<Req extends Message, Res extends Message>(
+    connection: ConnectionName,
     api: Api<Req, Res>,
     body: Body<Req>,
     timeoutMs: number,
@@ -299,7 +262,7 @@ class ActiveController {
 
       const controller = activeController();
       if (controller !== undefined) {
-        this.changed(controller.id);
+        this.controllerChanged(controller.id);
         try {
           const response = await nodes.send(controller, api, typeof body === 'function' ? body() : body, connection);
           if (!isRefused(response)) return response;
@@ -318,17 +281,29 @@ class ActiveController {
     }
   }
 
-  /** Abandons in-flight requests to the previous controller. `controllerId` is −1 if there is no active controller. */
-  changed(controllerId: number): void {
-    if (controllerId !== this.#controllerId) this.#options.nodes.disconnect();
-    this.#controllerId = controllerId;
+  /** Sends a request to the controller, and rejects if the response has a top-level error. */
+  async #request<Req extends Message, Res extends Message>(
+    connection: ConnectionName,
+    api: Api<Req, Res>,
+    body: Body<Req>,
+    timeoutMs: number,
+  ): Promise<Decoded<Res>> {
+    const response = await this.#send(connection, api, body, timeoutMs);
+    const errorCode =
+      'errorCode' in response && typeof response.errorCode === 'number' ? response.errorCode : ErrorCode.NONE;
+    const refused = refusal(errorCode, `the controller rejected ${api[0].name}: ${errorName(errorCode)}`);
+    if (refused !== null) throw refused;
+    return response;
   }
+}
 
-  /** Closes the connections to the controller and rejects all pending requests. */
-  close(): void {
-    this.#isClosed = true;
-    this.#options.nodes.close();
-  }
+function heartbeatBody({ cordonedDirectories, logEnds, missingHeads = [], ...heartbeat }: BrokerHeartbeatRequest) {
+  const unknownTaggedFields = logEnds && [...encodeLogEnds(logEnds), ...encodeMissingHeads(missingHeads)];
+  return { ...heartbeat, cordonedLogDirs: cordonedDirectories, unknownTaggedFields };
+}
+
+function refusal(errorCode: number, message: string): KafkaError | null {
+  return errorCode === ErrorCode.NONE ? null : new KafkaError(errorName(errorCode), message);
 }
 
 /**
