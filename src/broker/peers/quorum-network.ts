@@ -37,11 +37,7 @@ export class QuorumNetwork implements RaftNetwork {
   async send<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>> {
     const exchange = exchanges[api];
     try {
-      const response = await this.#nodes.send(
-        this.#reachable(peer),
-        [exchange.request, exchange.response],
-        exchange.encode(request),
-      );
+      const response = await this.#nodes.send(this.#reachable(peer), exchange.api, exchange.encode(request));
       return exchange.decode(response, this.#listenerName);
     } catch (failure) {
       if (!(failure instanceof ConnectionError)) throw toKafkaError(failure);

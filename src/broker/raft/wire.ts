@@ -2,15 +2,15 @@
 
 import { errorName } from '../../../protocol/errors.ts';
 import { SOFTWARE_NAME } from '../../../protocol/samsa/client-ids.ts';
-import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
-import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
-import { voteRequest, voteResponse } from '../../../protocol/schema/52-vote.ts';
-import { beginQuorumEpochRequest, beginQuorumEpochResponse } from '../../../protocol/schema/53-begin-quorum-epoch.ts';
-import { endQuorumEpochRequest, endQuorumEpochResponse } from '../../../protocol/schema/54-end-quorum-epoch.ts';
-import { fetchSnapshotRequest, fetchSnapshotResponse } from '../../../protocol/schema/59-fetch-snapshot.ts';
-import { addRaftVoterRequest, addRaftVoterResponse } from '../../../protocol/schema/80-add-raft-voter.ts';
-import { removeRaftVoterRequest, removeRaftVoterResponse } from '../../../protocol/schema/81-remove-raft-voter.ts';
-import { updateRaftVoterRequest, updateRaftVoterResponse } from '../../../protocol/schema/82-update-raft-voter.ts';
+import { FETCH } from '../../../protocol/schema/01-fetch.ts';
+import { API_VERSIONS } from '../../../protocol/schema/18-api-versions.ts';
+import { VOTE } from '../../../protocol/schema/52-vote.ts';
+import { BEGIN_QUORUM_EPOCH } from '../../../protocol/schema/53-begin-quorum-epoch.ts';
+import { END_QUORUM_EPOCH } from '../../../protocol/schema/54-end-quorum-epoch.ts';
+import { FETCH_SNAPSHOT } from '../../../protocol/schema/59-fetch-snapshot.ts';
+import { ADD_RAFT_VOTER } from '../../../protocol/schema/80-add-raft-voter.ts';
+import { REMOVE_RAFT_VOTER } from '../../../protocol/schema/81-remove-raft-voter.ts';
+import { UPDATE_RAFT_VOTER } from '../../../protocol/schema/82-update-raft-voter.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
@@ -22,8 +22,7 @@ import { METADATA_TOPIC_ID } from './raft-log.ts';
  * that do not exist in the API version in use are not sent.
  */
 export interface Exchange<A extends RaftApi, Req extends Message = Message, Res extends Message = Message> {
-  readonly request: Req;
-  readonly response: Res;
+  readonly api: readonly [Req, Res];
   encode(request: RequestOf<A>): Encodable<Req>;
   /**
    * Converts a Kafka response to the internal form. Throws `DecodeError`. A response contains endpoints only for the
@@ -38,15 +37,14 @@ const KRAFT_VERSION = 'kraft.version';
 
 /** Type-checks an exchange against its schemas, then erases the schema types. */
 function exchange<A extends RaftApi, Req extends Message, Res extends Message>(
-  definition: Exchange<A, Req, Res>,
+  api: readonly [Req, Res],
+  conversions: NoInfer<Omit<Exchange<A, Req, Res>, 'api'>>,
 ): Exchange<A> {
-  return definition as unknown as Exchange<A>;
+  return { api, ...conversions } as unknown as Exchange<A>;
 }
 
 export const exchanges: ExchangeTable = {
-  vote: exchange<'vote', typeof voteRequest, typeof voteResponse>({
-    request: voteRequest,
-    response: voteResponse,
+  vote: exchange(VOTE, {
     encode: ({ clusterId, voter, replica, replicaEpoch, lastOffset, lastOffsetEpoch, preVote }) => ({
       clusterId,
       voterId: voter.id,
@@ -66,9 +64,7 @@ export const exchanges: ExchangeTable = {
       return { ...view(response, partition, listenerName), voteGranted: partition?.voteGranted ?? false };
     },
   }),
-  beginQuorumEpoch: exchange<'beginQuorumEpoch', typeof beginQuorumEpochRequest, typeof beginQuorumEpochResponse>({
-    request: beginQuorumEpochRequest,
-    response: beginQuorumEpochResponse,
+  beginQuorumEpoch: exchange(BEGIN_QUORUM_EPOCH, {
     encode: ({ clusterId, voter, leaderId, leaderEpoch, leaderEndpoints }) => ({
       clusterId,
       voterId: voter.id,
@@ -77,9 +73,7 @@ export const exchanges: ExchangeTable = {
     }),
     decode: (response, listenerName) => view(response, onlyPartition(response), listenerName),
   }),
-  endQuorumEpoch: exchange<'endQuorumEpoch', typeof endQuorumEpochRequest, typeof endQuorumEpochResponse>({
-    request: endQuorumEpochRequest,
-    response: endQuorumEpochResponse,
+  endQuorumEpoch: exchange(END_QUORUM_EPOCH, {
     encode: ({ clusterId, leaderId, leaderEpoch, preferredCandidates, leaderEndpoints }) => ({
       clusterId,
       topics: topic({
@@ -96,9 +90,7 @@ export const exchanges: ExchangeTable = {
     }),
     decode: (response, listenerName) => view(response, onlyPartition(response), listenerName),
   }),
-  fetch: exchange<'fetch', typeof fetchRequest, typeof fetchResponse>({
-    request: fetchRequest,
-    response: fetchResponse,
+  fetch: exchange(FETCH, {
     encode: ({
       clusterId,
       replica,
@@ -144,9 +136,7 @@ export const exchanges: ExchangeTable = {
       };
     },
   }),
-  fetchSnapshot: exchange<'fetchSnapshot', typeof fetchSnapshotRequest, typeof fetchSnapshotResponse>({
-    request: fetchSnapshotRequest,
-    response: fetchSnapshotResponse,
+  fetchSnapshot: exchange(FETCH_SNAPSHOT, {
     encode: ({ clusterId, replica, currentLeaderEpoch, snapshotId, position, maxBytes }) => ({
       clusterId,
       replicaId: replica.id,
@@ -172,9 +162,7 @@ export const exchanges: ExchangeTable = {
       };
     },
   }),
-  addVoter: exchange<'addVoter', typeof addRaftVoterRequest, typeof addRaftVoterResponse>({
-    request: addRaftVoterRequest,
-    response: addRaftVoterResponse,
+  addVoter: exchange(ADD_RAFT_VOTER, {
     encode: ({ clusterId, timeoutMs, voter, endpoints, ackWhenCommitted }) => ({
       clusterId,
       timeoutMs,
@@ -185,15 +173,11 @@ export const exchanges: ExchangeTable = {
     }),
     decode: ({ errorCode, errorMessage }) => ({ error: errorName(errorCode), message: errorMessage }),
   }),
-  removeVoter: exchange<'removeVoter', typeof removeRaftVoterRequest, typeof removeRaftVoterResponse>({
-    request: removeRaftVoterRequest,
-    response: removeRaftVoterResponse,
+  removeVoter: exchange(REMOVE_RAFT_VOTER, {
     encode: ({ clusterId, voter }) => ({ clusterId, voterId: voter.id, voterDirectoryId: voter.directoryId }),
     decode: ({ errorCode, errorMessage }) => ({ error: errorName(errorCode), message: errorMessage }),
   }),
-  updateVoter: exchange<'updateVoter', typeof updateRaftVoterRequest, typeof updateRaftVoterResponse>({
-    request: updateRaftVoterRequest,
-    response: updateRaftVoterResponse,
+  updateVoter: exchange(UPDATE_RAFT_VOTER, {
     encode: ({ clusterId, currentLeaderEpoch, voter, endpoints, kraftVersions }) => ({
       clusterId,
       currentLeaderEpoch,
@@ -211,9 +195,7 @@ export const exchanges: ExchangeTable = {
       return { error: errorName(errorCode), leaderId, leaderEpoch, leaderEndpoints };
     },
   }),
-  apiVersions: exchange<'apiVersions', typeof apiVersionsRequest, typeof apiVersionsResponse>({
-    request: apiVersionsRequest,
-    response: apiVersionsResponse,
+  apiVersions: exchange(API_VERSIONS, {
     encode: () => ({ clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: SOFTWARE_NAME }),
     decode({ errorCode, supportedFeatures }) {
       const kraft = supportedFeatures.find(({ name }) => name === KRAFT_VERSION);
