@@ -6,10 +6,10 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { clientMetricsKeys } from '../../common/config/catalogue/client-metrics.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
-import { InvalidValueError } from '../../common/config/config-error.ts';
-import { parseValue, splitList } from '../../common/config/value.ts';
+import { splitList } from '../../common/config/value.ts';
 import { PatternError, type PatternMatcher } from '../../common/patterns/pattern-matcher.ts';
 import { abridged } from '../../common/text/wording.ts';
+import { checkParses } from './check-parses.ts';
 
 const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(clientMetricsKeys));
 
@@ -66,12 +66,7 @@ export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string
         `Client metrics subscriptions have no config '${abridged(name)}'. Use one of ${[...catalogue.keys()].join(', ')}.`,
       );
     }
-    try {
-      parseValue(name, key, text);
-    } catch (cause) {
-      if (!(cause instanceof InvalidValueError)) throw cause;
-      throw new KafkaError('INVALID_CONFIG', cause.message, { cause });
-    }
+    checkParses(name, key, text);
   }
   const { intervalMs } = clientMetricsSubscription(configs);
   if (intervalMs < MIN_PUSH_INTERVAL_MS || intervalMs > MAX_PUSH_INTERVAL_MS) {

@@ -1,10 +1,9 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
-import type { ConfigKey } from '../../common/config/catalogue/key.ts';
-import { InvalidValueError } from '../../common/config/config-error.ts';
 import { findBrokerKey, findThrottleKey, type Settings } from '../../common/config/settings.ts';
-import { parseValue, splitList } from '../../common/config/value.ts';
+import { splitList } from '../../common/config/value.ts';
 import { abridged } from '../../common/text/wording.ts';
+import { checkParses } from './check-parses.ts';
 
 /**
  * A dynamic update cannot raise these thread counts to more than double, or lower them to less than half, of their
@@ -37,7 +36,7 @@ export function validateDynamicConfigs(brokerId: string, configs: ReadonlyMap<st
   );
   for (const [name, value] of configs) {
     const key = findThrottleKey(name) ?? findBrokerKey(listenerBaseName(name) ?? name);
-    if (key !== undefined) check(name, key, value);
+    if (key !== undefined) checkParses(name, key, value, 'INVALID_REQUEST');
   }
   if (brokerId !== '') return;
   refuse(names.filter(isPerBroker), 'for all brokers at once. Name one broker');
@@ -105,13 +104,4 @@ function checkClasses(name: string, value: string): void {
     'INVALID_REQUEST',
     `${name} names the Java class ${abridged(missing)}, which Samsa cannot load. Remove it.`,
   );
-}
-
-function check(name: string, key: ConfigKey, value: string): void {
-  try {
-    parseValue(name, key, value);
-  } catch (cause) {
-    if (!(cause instanceof InvalidValueError)) throw cause;
-    throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
-  }
 }

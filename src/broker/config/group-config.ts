@@ -8,11 +8,11 @@ import { reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
 import { invalidTopicName } from '../../../protocol/topic-name.ts';
 import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
-import { InvalidValueError } from '../../common/config/config-error.ts';
 import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
-import { parseValue, splitList } from '../../common/config/value.ts';
+import { splitList } from '../../common/config/value.ts';
 import { abridged } from '../../common/text/wording.ts';
 import { assignorNames } from './assignors.ts';
+import { checkParses } from './check-parses.ts';
 
 const keys = { ...groupResourceKeys, ...laterGroupKeys };
 const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(keys));
@@ -100,7 +100,7 @@ export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<st
   const tags = splitList(configs.get(RACK_TAGS) ?? '');
   if (new Set(tags).size < tags.length) throw invalid(`${RACK_TAGS} has a repeated tag. List each tag once.`);
 
-  for (const [name, text] of configs) parse(name, text);
+  for (const [name, text] of configs) checkParses(name, catalogue.get(name)!, text);
   for (const name of LIMITED) {
     const text = configs.get(name);
     if (text !== undefined) checkLimits(settings, name, Number(text));
@@ -138,15 +138,6 @@ export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<st
   if (problem !== undefined) throw invalid(`${DEAD_LETTERS}: ${problem}`);
 }
 
-function parse(name: string, text: string): void {
-  try {
-    parseValue(name, catalogue.get(name)!, text);
-  } catch (cause) {
-    if (!(cause instanceof InvalidValueError)) throw cause;
-    throw invalid(cause.message, { cause });
-  }
-}
-
 function checkLimits(settings: Settings, name: string, value: number): void {
   const minimum = limit(settings, name, 'min');
   const maximum = limit(settings, name, 'max');
@@ -165,6 +156,6 @@ function limit(settings: Settings, name: string, end: 'min' | 'max'): number | u
   return typeof value === 'number' ? value : undefined;
 }
 
-function invalid(message: string, options?: ErrorOptions): KafkaError {
-  return new KafkaError('INVALID_CONFIG', message, options);
+function invalid(message: string): KafkaError {
+  return new KafkaError('INVALID_CONFIG', message);
 }

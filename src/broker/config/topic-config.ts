@@ -2,9 +2,7 @@
 
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { ImplementedTopicKey } from '../../common/config/catalogue/implemented.ts';
-import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { topicKeys } from '../../common/config/catalogue/topic.ts';
-import { InvalidValueError } from '../../common/config/config-error.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { findTopicKey, inMilliseconds } from '../../common/config/topic-keys.ts';
@@ -12,6 +10,7 @@ import { type ParsedValue, parseValue, splitList } from '../../common/config/val
 import { abridged } from '../../common/text/wording.ts';
 import type { LogConfig } from '../log/log-config.ts';
 import type { BrokerConfig } from './broker-config.ts';
+import { checkParses } from './check-parses.ts';
 import {
   allowsTieredTopics,
   REMOTE_STORAGE_ENABLE,
@@ -131,7 +130,7 @@ export function validateTopicConfigs(
     // Karafka's `topics` command recognizes this error by the words before the colon.
     if (findTopicKey(name) === undefined) throw invalid(`Unknown topic config name: ${abridged(name)}`);
   }
-  for (const [name, value] of overrides) checkValue(name, findTopicKey(name)!, value);
+  for (const [name, value] of overrides) checkParses(name, findTopicKey(name)!, value);
   const minimum = topicValue(broker.settings, overrides, 'min.compaction.lag.ms');
   const maximum = topicValue(broker.settings, overrides, 'max.compaction.lag.ms');
   if (BigInt(minimum.text) > BigInt(maximum.text)) {
@@ -186,15 +185,6 @@ export function storedTopicDefault(
 
 function isTieredByDefault(broker: BrokerConfig, topic: string): boolean {
   return allowsTieredTopics(broker) && broker.samsaRemoteStorageForNewTopics && !topic.startsWith('__');
-}
-
-function checkValue(name: string, key: ConfigKey, value: string): void {
-  try {
-    parseValue(name, key, value);
-  } catch (cause) {
-    if (!(cause instanceof InvalidValueError)) throw cause;
-    throw new KafkaError('INVALID_CONFIG', cause.message, { cause });
-  }
 }
 
 function invalid(message: string): KafkaError {
