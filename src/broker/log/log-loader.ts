@@ -5,7 +5,9 @@
  * epochs and producer state are rebuilt. `recovery/evidence.ts` works out what was flushed, and the table in
  * `recovery/decision.ts` then decides on each fault. Kafka's `LogLoader`.
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { PartitionId } from '../../../protocol/topic-partition.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../common/collections/ordered-map.ts';
 import { IntegerSet } from '../../common/collections/safe-keys.ts';
@@ -23,7 +25,7 @@ import {
   type SegmentSuffix,
   segmentFileName,
 } from './directories/file-names.ts';
-import { SalvageFiles, type SalvageOwner, salvageName } from './directories/salvage-files.ts';
+import { SalvageFiles, salvageName } from './directories/salvage-files.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
 import type { LogOptions } from './log-options.ts';
 import {
@@ -100,7 +102,7 @@ class LogLoader {
   readonly #storage: LogStorage;
   readonly #logger: Logger;
   readonly #salvage: SalvageFiles;
-  readonly #identity: SalvageOwner;
+  readonly #identity: PartitionId;
   readonly #segments = new OrderedMap<number, Segment>(ascending);
   readonly #snapshots = new IntegerSet();
   readonly #producers: ProducerState;

@@ -14,3 +14,6 @@ export interface Decision<R, T> {
   /** Called just before responding. `error` is null if the records were committed. */
   readonly onCompleted?: ((error: KafkaError | null) => void) | undefined;
 }
+
+/** The decision of an operation that writes nothing and has no response. */
+export const NOTHING: Decision<never, void> = { records: [], response: undefined };

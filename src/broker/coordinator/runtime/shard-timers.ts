@@ -1,5 +1,6 @@
 import type { Clock, Timer, TimerKind } from '../../../common/platform/clock.ts';
 import type { Decision } from './decision.ts';
+import { NOTHING } from './decision.ts';
 
 export type TimerOperation<R> = () => Decision<R, void>;
 
@@ -8,7 +9,6 @@ export type TimerExecutor<R> = (name: string, operation: TimerOperation<R>) => P
 
 /** How often a timer that is due checks whether it is still held. */
 const HOLD_MS = 100;
-const NOTHING = { records: [], response: undefined } as const;
 
 /**
  * The timers of one coordinator partition. Each timer is identified by a string key. When it fires, its operation is

@@ -6,6 +6,7 @@
 import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { DEAD_LETTER_TOPIC } from '../../../../protocol/samsa/queues.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import { hasSafeguard, offSwitch } from '../../../common/config/safeguards.ts';
 import { findBrokerKey } from '../../../common/config/settings.ts';
@@ -41,7 +42,6 @@ export interface Alteration<R extends Resource> {
   readonly submit: (resources: readonly R[]) => Promise<readonly AlteredConfigs[]>;
 }
 
-const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
 const LISTENER_SSL = /^listener\.name\.[^.]+\.ssl\./;
 /**
  * Matches the configs that can trigger partition reassignments. Changing one of them also requires the permission that

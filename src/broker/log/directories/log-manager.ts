@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { PartitionId } from '../../../../protocol/topic-partition.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
@@ -25,7 +26,7 @@ import { removeLogFiles } from './log-files.ts';
 import { defaultIntervals, type LogManagerOptions } from './log-manager-options.ts';
 import { LogRemover } from './log-remover.ts';
 import { NameQueue } from './name-queue.ts';
-import { ownerKey, type SalvageFile, type SalvageOwner } from './salvage-files.ts';
+import { ownerKey, type SalvageFile } from './salvage-files.ts';
 
 export type { LogManagerOptions } from './log-manager-options.ts';
 
@@ -573,7 +574,7 @@ export class LogManager {
   }
 
   /** A replica keeps its spare files until it is whole and in the ISR, because the leader may turn out to lack them. */
-  async #maxSpareAgeMs({ topicId, partition }: SalvageOwner, log: Log | undefined): Promise<number> {
+  async #maxSpareAgeMs({ topicId, partition }: PartitionId, log: Log | undefined): Promise<number> {
     const { isInSync, topicName, assignedDirectory, wasDeleted } = this.#options;
     if (log === undefined) {
       const topic = topicName?.(topicId);

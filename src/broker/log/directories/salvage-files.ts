@@ -3,18 +3,15 @@
  * stored in the log directory, so that it is not affected when its log is moved, deleted or re-created. Its name is
  * `OFFSET.TOPIC_ID.PARTITION.KIND.log.salvage`, because a topic's name could be too long.
  */
+
 import { basename, dirname } from 'node:path';
+import type { PartitionId } from '../../../../protocol/topic-partition.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
 import { DAMAGED_JOURNAL_FILE } from '../journal/format.ts';
 import { copyFile, writing } from '../recovery/salvage.ts';
 import { isOutOfSpace } from './disk-space.ts';
 import { isSalvage, OLD_LOSS_MARKER, SALVAGE_NAME, segmentFileName } from './file-names.ts';
-
-export interface SalvageOwner {
-  readonly topicId: string;
-  readonly partition: number;
-}
 
 /**
  * A `spare` file is a precaution, and expires. A `lost` one may have the only copy of acknowledged records, so only the
@@ -27,7 +24,7 @@ export interface SalvageFile {
   readonly path: string;
   readonly offset: number;
   /** Undefined for a corrupt journal, and for records that an earlier version has saved without their log. */
-  readonly owner: SalvageOwner | undefined;
+  readonly owner: PartitionId | undefined;
   readonly kind: SalvageKind;
 }
 
@@ -36,12 +33,12 @@ export interface SalvageContent {
   readonly write: (file: File) => Promise<unknown>;
 }
 
-export function salvageName(offset: number, owner: SalvageOwner | undefined, kind: SalvageKind): string {
+export function salvageName(offset: number, owner: PartitionId | undefined, kind: SalvageKind): string {
   const middle = owner === undefined ? '.' : `.${ownerKey(owner)}.${kind}.`;
   return `${segmentFileName(offset, '.log').replace('.', middle)}.salvage`;
 }
 
-export function ownerKey(owner: SalvageOwner | undefined): string {
+export function ownerKey(owner: PartitionId | undefined): string {
   return owner === undefined ? '' : `${owner.topicId}.${owner.partition}`;
 }
 
@@ -73,7 +70,7 @@ export class SalvageFiles {
     return [...this.#byOwner.values()].flat();
   }
 
-  of(owner: SalvageOwner | undefined): readonly SalvageFile[] {
+  of(owner: PartitionId | undefined): readonly SalvageFile[] {
     return this.#byOwner.get(ownerKey(owner)) ?? [];
   }
 
@@ -81,7 +78,7 @@ export class SalvageFiles {
    * Writes one file per content, and returns their paths. On a full disk, it leaves none of them.
    * @param isLoss marks them as lost once all are complete, along with the owner's earlier spare files
    */
-  async save(owner: SalvageOwner, contents: readonly SalvageContent[], isLoss = false): Promise<string[]> {
+  async save(owner: PartitionId, contents: readonly SalvageContent[], isLoss = false): Promise<string[]> {
     const earlier = this.of(owner).filter(({ kind }) => kind === 'spare');
     const saved: SalvageFile[] = [];
     try {
@@ -151,7 +148,7 @@ export class SalvageFiles {
    * @param names the files in that directory
    * @param owner undefined if the log is being removed, in which case its spare files go with it
    */
-  async migrate(directory: string, names: readonly string[], owner?: SalvageOwner): Promise<void> {
+  async migrate(directory: string, names: readonly string[], owner?: PartitionId): Promise<void> {
     const isLoss = names.includes(OLD_LOSS_MARKER);
     if (!isLoss && owner === undefined) return;
     for (const name of names.filter((each) => /^\d+\.log\.salvage/.test(each) && isSalvage(each))) {
@@ -164,7 +161,7 @@ export class SalvageFiles {
   /**
    * Forgets the files that the operator has deleted, and deletes the spare ones that have expired. Returns their paths.
    */
-  async expire(hasExpired: (owner: SalvageOwner, modifiedMs: number) => Promise<boolean>): Promise<string[]> {
+  async expire(hasExpired: (owner: PartitionId, modifiedMs: number) => Promise<boolean>): Promise<string[]> {
     const expired: string[] = [];
     for (const file of this.all) {
       const { path, owner, kind } = file;

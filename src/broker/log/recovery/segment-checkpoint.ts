@@ -2,11 +2,13 @@
  * The `.samsa-checkpoint` file stores what recovery would derive from the flushed part of the active segment, so that
  * it can skip that part (ADR 0221). The file is only a cache: without it, recovery reads the whole segment.
  */
+
 import { decodeWhole, encodeWhole } from '../../../../protocol/codec.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView } from '../../../../protocol/records/batch.ts';
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import { segmentCheckpoint } from '../../../../protocol/samsa/segment-checkpoint.ts';
+import type { PartitionId } from '../../../../protocol/topic-partition.ts';
 import type { ProducerEntry } from '../appends/producer-entry.ts';
 import { isOutOfSpace } from '../directories/disk-space.ts';
 import { SEGMENT_CHECKPOINT } from '../directories/file-names.ts';
@@ -14,14 +16,9 @@ import type { Segment, SegmentState } from '../segments/segment.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
 import type { DamageAt } from './damage.ts';
 
-interface LogIdentity {
-  readonly topicId: string;
-  readonly partition: number;
-}
-
 type LastBatch = Pick<BatchView, 'sizeInBytes' | 'checksum'>;
 
-export interface SegmentCheckpoint extends SegmentState, LogIdentity {
+export interface SegmentCheckpoint extends SegmentState, PartitionId {
   /** Ties the checkpoint to its segment's contents, in case an operator replaces only one of the two files. */
   readonly lastBatch: LastBatch;
   /** Where the batches that the checkpoint covers end. */
@@ -63,7 +60,7 @@ export async function writeCheckpoint(storage: LogStorage, bytes: Buffer): Promi
 export async function readCheckpoint(
   storage: LogStorage,
   segment: Segment,
-  log: LogIdentity,
+  log: PartitionId,
 ): Promise<SegmentCheckpoint | undefined> {
   const bytes = storage.fs.startup.readFile(pathIn(storage));
   const checkpoint = bytes === null ? undefined : decodeCheckpoint(bytes);

@@ -13,8 +13,6 @@ import { groupFromRecord, newClassicGroup } from './group-record.ts';
 
 export type GroupDecision<T = void> = Decision<GroupRecord, T>;
 
-export const NOTHING: GroupDecision = { records: [], response: undefined };
-
 export interface ClassicGroupsOptions {
   readonly timers: ShardTimers<GroupRecord>;
   readonly grace?: MemberGrace | undefined;

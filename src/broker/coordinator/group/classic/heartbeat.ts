@@ -1,6 +1,7 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { NOTHING } from '../../runtime/decision.ts';
 import type { HeartbeatRequest } from '../requests.ts';
-import { type ClassicGroups, type GroupDecision, NOTHING } from './classic-groups.ts';
+import type { ClassicGroups, GroupDecision } from './classic-groups.ts';
 import { restartSession } from './rebalance.ts';
 
 /**

@@ -1,8 +1,10 @@
 /** JoinGroup: adds members to a group and starts rebalances. */
+
 import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
 import type { Random } from '../../../../common/platform/random.ts';
+import { NOTHING } from '../../runtime/decision.ts';
 import { toCoordinatorError } from '../../runtime/errors.ts';
-import { type ClassicGroups, type GroupDecision, NOTHING, sessionTimer } from './classic-groups.ts';
+import { type ClassicGroups, type GroupDecision, sessionTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
 import { emptyGroupRecord, groupRecord } from './group-record.ts';
 import { ClassicMember, type Join } from './member.ts';

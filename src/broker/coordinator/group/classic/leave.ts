@@ -1,6 +1,7 @@
 import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
+import { NOTHING } from '../../runtime/decision.ts';
 import type { LeavingMember } from '../requests.ts';
-import { type ClassicGroups, type GroupDecision, NOTHING, sessionTimer } from './classic-groups.ts';
+import { type ClassicGroups, type GroupDecision, sessionTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
 import { completeJoinIfAllJoined, prepareRebalance, removeMember } from './rebalance.ts';
 

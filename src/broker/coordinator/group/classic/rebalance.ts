@@ -2,15 +2,9 @@
 
 import assert from 'node:assert';
 import type { ErrorName } from '../../../../../protocol/errors.ts';
+import { NOTHING } from '../../runtime/decision.ts';
 import type { Generation, JoinResult } from '../requests.ts';
-import {
-  type ClassicGroups,
-  type GroupDecision,
-  joinTimer,
-  NOTHING,
-  sessionTimer,
-  syncTimer,
-} from './classic-groups.ts';
+import { type ClassicGroups, type GroupDecision, joinTimer, sessionTimer, syncTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
 import { groupRecord } from './group-record.ts';
 import type { ClassicMember } from './member.ts';

@@ -2,10 +2,12 @@
  * Handles SyncGroup requests. The leader uses this request to submit the group's assignments, and each member uses it
  * to fetch its own assignment.
  */
+
 import { type ErrorName, type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
+import { NOTHING } from '../../runtime/decision.ts';
 import { toCoordinatorError } from '../../runtime/errors.ts';
 import type { SyncRequest, SyncResult } from '../requests.ts';
-import { type ClassicGroups, type GroupDecision, NOTHING, syncTimer } from './classic-groups.ts';
+import { type ClassicGroups, type GroupDecision, syncTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
 import { groupRecord } from './group-record.ts';
 import { type ClassicMember, EMPTY_ASSIGNMENT, type Reply } from './member.ts';

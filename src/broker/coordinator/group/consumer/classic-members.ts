@@ -8,6 +8,7 @@ import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
 import { randomUuid } from '../../../../common/platform/random.ts';
 import { abridged } from '../../../../common/text/wording.ts';
+import { NOTHING } from '../../runtime/decision.ts';
 import type { Join, Reply } from '../classic/member.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic/protocols.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
@@ -22,8 +23,6 @@ import { downgradeSoon } from './downgrade.ts';
 import { progress } from './progress.ts';
 import { consumerSessions, endSteps, startStep } from './sessions.ts';
 import { hasNewTopicMetadata } from './subscriptions.ts';
-
-const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 
 /**
  * Handles a JoinGroup request from a classic protocol member of a consumer group.

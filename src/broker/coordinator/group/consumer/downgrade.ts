@@ -1,5 +1,6 @@
 /** Downgrades a consumer group to a classic group when the last consumer protocol member has left (KIP-848). */
 
+import { NOTHING } from '../../runtime/decision.ts';
 import { ClassicGroup } from '../classic/group.ts';
 import { groupRecord } from '../classic/group-record.ts';
 import { ClassicMember, EMPTY_ASSIGNMENT } from '../classic/member.ts';
@@ -8,7 +9,6 @@ import type { GroupState, GroupWrite } from '../group-state.ts';
 import { partitionsOf } from '../modern/current-assignment.ts';
 import { encodeAssignment } from './classic-protocol.ts';
 
-const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 /** How long to wait before retrying a downgrade whose records could not be written to the log. */
 const RETRY_MS = 500;
 

@@ -2,10 +2,12 @@
  * Manages the members' subscriptions. A subscription can have a list of topic names and a regular expression, which is
  * resolved to topic names in the background.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { GroupState } from '../group-state.ts';
+import { idsOfTopics } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import {
   type ConsumerGroup,
@@ -52,13 +54,7 @@ export function updatedSubscription(old: Subscription, request: Heartbeat, clien
 
 /** Returns the IDs of the topics that the member subscribes to, skipping topics that do not exist. */
 export function topicIdsOf(image: MetadataImage, patterns: Patterns, subscription: Subscription): Set<string> {
-  const { topicsByName } = image;
-  const ids = new Set<string>();
-  for (const name of topicsOf(patterns, [{ subscription }])) {
-    const topic = topicsByName.get(name);
-    if (topic !== undefined) ids.add(topic.id);
-  }
-  return ids;
+  return idsOfTopics(image, topicsOf(patterns, [{ subscription }]));
 }
 
 /** The hash of all subscribed topics. If it changes, the group needs a new assignment. */

@@ -210,3 +210,13 @@ export function missingInstanceId(): KafkaError {
 export function invalidRequest(message: string): KafkaError {
   return new KafkaError('INVALID_REQUEST', message);
 }
+
+/** Skips topics that do not exist. */
+export function idsOfTopics({ topicsByName }: MetadataImage, names: Iterable<string>): Set<string> {
+  const topicIds = new Set<string>();
+  for (const name of names) {
+    const topic = topicsByName.get(name);
+    if (topic !== undefined) topicIds.add(topic.id);
+  }
+  return topicIds;
+}

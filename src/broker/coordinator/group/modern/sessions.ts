@@ -1,3 +1,4 @@
+import { NOTHING } from '../../runtime/decision.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { MemberState } from './current-assignment.ts';
@@ -6,7 +7,6 @@ import type { ModernMember } from './roster.ts';
 
 /** How long to wait before retrying a member's removal if its records could not be written to the log. */
 const RETRY_MS = 500;
-const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 
 /** Session handling that differs by group type. */
 export interface SessionRules<M extends ModernMember, G extends ModernGroup<M>> {

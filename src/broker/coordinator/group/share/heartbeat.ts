@@ -1,4 +1,5 @@
 /** Handles ShareGroupHeartbeat: members join, leave and receive their assignment. Follows Kafka's order and rules. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { shareGroupHeartbeatRequest } from '../../../../../protocol/schema/76-share-group-heartbeat.ts';
@@ -15,6 +16,7 @@ import {
   checkMissingTopics,
   checkNotEmpty,
   checkSize,
+  idsOfTopics,
   invalidEpoch,
   invalidJoin,
   senderOf,
@@ -159,7 +161,7 @@ function updatedEpoch(
   const isNeeded =
     hasNewTopics ||
     metadataHash !== oldHash ||
-    (assignmentEpoch >= epoch && areTargetsOutdated(group, topicIdsOf(state.image(), names)));
+    (assignmentEpoch >= epoch && areTargetsOutdated(group, idsOfTopics(state.image(), names)));
   if (!isNeeded) return epoch;
   records.push(epochRecord(group.groupId, { epoch: epoch + 1, metadataHash }));
   return epoch + 1;
@@ -170,7 +172,7 @@ function updatedEpoch(
  * subscribes to, are omitted.
  */
 function atTarget(state: GroupState, { current, subscription }: ShareMember, target: Target): CurrentAssignment {
-  const topicIds = topicIdsOf(state.image(), subscription.subscribedTopicNames);
+  const topicIds = idsOfTopics(state.image(), subscription.subscribedTopicNames);
   const assigned = toOwned(new Map([...target.assignment].filter(([topicId]) => topicIds.has(topicId))));
   if (target.epoch === current.epoch) return { ...current, assigned };
   return { ...current, epoch: target.epoch, previousEpoch: current.epoch, assigned };
@@ -209,21 +211,12 @@ function specOf(image: MetadataImage, group: ShareGroup, members: ReadonlyMap<st
   const specs = new Map<string, MemberSpec>();
   for (const [memberId, { subscription }] of members) {
     const key = textKey(JSON.stringify(subscription.subscribedTopicNames));
-    const topicIds = topicIdsByNames.get(key) ?? topicIdsOf(image, subscription.subscribedTopicNames);
+    const topicIds = topicIdsByNames.get(key) ?? idsOfTopics(image, subscription.subscribedTopicNames);
     topicIdsByNames.set(key, topicIds);
     specs.set(memberId, { instanceId: null, topicIds, assignment: group.target(memberId) });
   }
   const partitions = group.statePartitions.get().initialized;
   return { members: specs, isHomogeneous: topicIdsByNames.size <= 1, partitions };
-}
-
-function topicIdsOf({ topicsByName }: MetadataImage, names: Iterable<string>): Set<string> {
-  const topicIds = new Set<string>();
-  for (const name of names) {
-    const topic = topicsByName.get(name);
-    if (topic !== undefined) topicIds.add(topic.id);
-  }
-  return topicIds;
 }
 
 /** Whether the assigned partitions of these topics differ from the initialized partitions. */
