@@ -11,8 +11,6 @@ import type { ListenerTls } from '../../common/platform/network/tls-front.ts';
 import { assignorNames } from '../config/assignors.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { GroupCoordinatorConfig, MigrationPolicy } from '../coordinator/group/config.ts';
-import type { ShareCoordinatorConfig } from '../coordinator/share/config.ts';
-import type { TransactionCoordinatorConfig } from '../coordinator/transaction/config.ts';
 import type { CleanerConfig } from '../log/compaction/log-cleaner.ts';
 import type { SnapshotConfig } from '../metadata/snapshot-generator.ts';
 import { defaultRaftConfig, type RaftConfig } from '../raft/raft-config.ts';
@@ -47,30 +45,6 @@ export function groupCoordinatorConfig(
     shareMaxSize: config.groupShareMaxSize,
     streamsMaxSize: config.groupStreamsMaxSize,
     ...ofGroups,
-  };
-}
-
-export function transactionCoordinatorConfig(config: BrokerConfig): TransactionCoordinatorConfig {
-  return {
-    maxTimeoutMs: config.transactionMaxTimeoutMs,
-    idExpirationMs: config.transactionalIdExpirationMs,
-    timeoutCheckIntervalMs: config.transactionAbortTimedOutTransactionCleanupIntervalMs,
-    expiryCheckIntervalMs: config.transactionRemoveExpiredTransactionCleanupIntervalMs,
-    markerWaitMaxMs: config.addPartitionsToTxnRetryBackoffMaxMs,
-    isTwoPhaseCommitEnabled: config.transactionTwoPhaseCommitEnable,
-    loadBufferBytes: config.transactionStateLogLoadBufferSize,
-  };
-}
-
-export function shareCoordinatorConfig(config: BrokerConfig): ShareCoordinatorConfig {
-  return {
-    updatesPerSnapshot: config.shareCoordinatorSnapshotUpdateRecordsPerSnapshot,
-    coldSnapshotIntervalMs: config.shareCoordinatorColdPartitionSnapshotIntervalMs,
-    pruneIntervalMs: config.shareCoordinatorStateTopicPruneIntervalMs,
-    appendLingerMs: config.shareCoordinatorAppendLingerMs,
-    writeTimeoutMs: config.shareCoordinatorWriteTimeoutMs,
-    loadBufferBytes: config.shareCoordinatorLoadBufferSize,
-    compression: compressionType(config.shareCoordinatorStateTopicCompressionCodec),
   };
 }
 

@@ -14,11 +14,7 @@ import type { Persister } from '../coordinator/share/persister.ts';
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
 import type { SendToBroker } from '../coordinator/share/state-requests.ts';
 import { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
-import {
-  groupCoordinatorConfig,
-  shareCoordinatorConfig,
-  transactionCoordinatorConfig,
-} from '../effective-config/component-options.ts';
+import { groupCoordinatorConfig } from '../effective-config/component-options.ts';
 import {
   offsetsTopic,
   scheduledMessagesTopic,
@@ -170,7 +166,7 @@ function createShareCoordinator(
     writer,
     lostOffsets,
     logger: loggers.named('samsa.coordinator.share'),
-    config: shareCoordinatorConfig(config),
+    config,
     numPartitions: () => partitionCount(image(), topic),
     onWritten: (durationMs) => shareWriteTimes.took(durationMs),
   });
@@ -222,7 +218,7 @@ function createTransactionCoordinator(
     maxStateBytes: () => maxStateBytes(ports),
     readsAtOnce: !hasSafeguard(config, 'coordinator-reads'),
     logger: loggers.named('samsa.coordinator.transaction'),
-    config: transactionCoordinatorConfig(config),
+    config,
     numPartitions: () => partitionCount(image(), topic),
     transactionVersion: () => image().features.get(TRANSACTION_VERSION) ?? 0,
     markers: markerChannel(brokerClient, image),

@@ -5,9 +5,11 @@
  */
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { compressionType } from '../../../../protocol/records/compression.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../../../common/config/system-topics.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
 import type { LostOffsets } from '../lost-offsets.ts';
 import { Coordinator, type CoordinatorOptions } from '../runtime/coordinator.ts';
@@ -15,7 +17,6 @@ import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/er
 import type { PartitionWriter } from '../runtime/partition-writer.ts';
 import type { ShardPorts } from '../runtime/shard.ts';
 import type { Offset } from '../runtime/timeline.ts';
-import type { ShareCoordinatorConfig } from './config.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import {
   checkNotNegative,
@@ -40,7 +41,16 @@ export interface ShareCoordinatorOptions extends CoordinatorOptions {
      */
     deleteRecordsBefore(partition: TopicPartition, offset: number): void;
   };
-  readonly config: ShareCoordinatorConfig;
+  readonly config: Pick<
+    BrokerConfig,
+    | 'shareCoordinatorSnapshotUpdateRecordsPerSnapshot'
+    | 'shareCoordinatorColdPartitionSnapshotIntervalMs'
+    | 'shareCoordinatorStateTopicPruneIntervalMs'
+    | 'shareCoordinatorAppendLingerMs'
+    | 'shareCoordinatorWriteTimeoutMs'
+    | 'shareCoordinatorLoadBufferSize'
+    | 'shareCoordinatorStateTopicCompressionCodec'
+  >;
   readonly lostOffsets: Pick<LostOffsets, 'needsCheck' | 'check'>;
   /** Called with the duration of each successful `write`. */
   readonly onWritten: (durationMs: number) => void;
@@ -61,14 +71,14 @@ export class ShareCoordinator extends Coordinator<ShareShard, ShareRecord> imple
   readonly #options: ShareCoordinatorOptions;
 
   constructor(options: ShareCoordinatorOptions) {
-    const { appendLingerMs, writeTimeoutMs, compression, loadBufferBytes } = options.config;
+    const { config } = options;
     super(options, {
       topic: SHARE_GROUP_STATE_TOPIC,
       serde: shareRecordSerde,
-      appendLingerMs,
-      writeTimeoutMs,
-      compression,
-      loadBufferBytes,
+      appendLingerMs: config.shareCoordinatorAppendLingerMs,
+      writeTimeoutMs: config.shareCoordinatorWriteTimeoutMs,
+      compression: compressionType(config.shareCoordinatorStateTopicCompressionCodec),
+      loadBufferBytes: config.shareCoordinatorLoadBufferSize,
     });
     this.#options = options;
   }
@@ -145,7 +155,7 @@ export class ShareCoordinator extends Coordinator<ShareShard, ShareRecord> imple
     const { image, clock, config } = this.#options;
     const text = coordinatorKey(key);
     const operation = ({ states }: ShareShard): ShareDecision<T | KafkaError> => {
-      const { updatesPerSnapshot } = config;
+      const updatesPerSnapshot = config.shareCoordinatorSnapshotUpdateRecordsPerSnapshot;
       try {
         checkNotNegative('partition id', key.partition);
         return decide({ key, stored: states.get(text), image: image(), nowMs: clock.now(), updatesPerSnapshot });
@@ -162,11 +172,11 @@ export class ShareCoordinator extends Coordinator<ShareShard, ShareRecord> imple
 
   protected override beginUpkeep(tasks: BackgroundTasks): void {
     const { clock, config } = this.#options;
-    const { coldSnapshotIntervalMs, pruneIntervalMs } = config;
+    const coldSnapshotIntervalMs = config.shareCoordinatorColdPartitionSnapshotIntervalMs;
     tasks.every(coldSnapshotIntervalMs, 'cold share partition snapshots', async () => {
       await this.#writeAll('cold-snapshots', (shard) => snapshotColdStates(shard, clock.now(), coldSnapshotIntervalMs));
     });
-    tasks.every(pruneIntervalMs, 'share state pruning', () => this.#prune());
+    tasks.every(config.shareCoordinatorStateTopicPruneIntervalMs, 'share state pruning', () => this.#prune());
   }
 
   async #deleteOrphans(): Promise<void> {

@@ -21,9 +21,9 @@ import {
 /** @throws TRANSACTIONAL_ID_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION, INVALID_TRANSACTION_TIMEOUT */
 export function checkInitRequest(
   { transactionTimeoutMs, enableTwoPhaseCommit, keepPreparedTransaction }: InitProducerIdRequest,
-  { maxTimeoutMs, isTwoPhaseCommitEnabled }: TransactionCoordinatorConfig,
+  { transactionMaxTimeoutMs: maxTimeoutMs, transactionTwoPhaseCommitEnable }: TransactionCoordinatorConfig,
 ): void {
-  if (enableTwoPhaseCommit && !isTwoPhaseCommitEnabled) {
+  if (enableTwoPhaseCommit && !transactionTwoPhaseCommitEnable) {
     throw new KafkaError(
       'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
       'two-phase commit is disabled (transaction.two.phase.commit.enable=false)',

@@ -76,7 +76,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
       appendLingerMs: -1,
       writeTimeoutMs: WRITE_TIMEOUT_MS,
       compression: 'none',
-      loadBufferBytes: config.loadBufferBytes,
+      loadBufferBytes: config.transactionStateLogLoadBufferSize,
     });
     this.#options = options;
     this.#endings = new TransactionEndings({
@@ -96,8 +96,12 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     const { clock, expiryClock = clock, logger, config } = this.#options;
     const options = { runtime: this.runtime, clock, expiryClock, logger, config };
     const abort = this.#abort.bind(this);
-    tasks.every(config.timeoutCheckIntervalMs, 'transaction timeout check', () => abortLate(options, abort));
-    tasks.every(config.expiryCheckIntervalMs, 'transactional ID expiration', () => expireIds(options));
+    tasks.every(config.transactionAbortTimedOutTransactionCleanupIntervalMs, 'transaction timeout check', () =>
+      abortLate(options, abort),
+    );
+    tasks.every(config.transactionRemoveExpiredTransactionCleanupIntervalMs, 'transactional ID expiration', () =>
+      expireIds(options),
+    );
   }
 
   /**
@@ -209,7 +213,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     transactionalId: string,
     operation: (transaction: Transaction | undefined, context: DecisionContext) => TransactionDecision<T>,
   ): Promise<T> {
-    await this.#endings.ended(transactionalId, this.#options.config.markerWaitMaxMs);
+    await this.#endings.ended(transactionalId, this.#options.config.addPartitionsToTxnRetryBackoffMaxMs);
     try {
       return await this.#write(name, transactionalId, operation);
     } catch (failure) {

@@ -51,7 +51,7 @@ export async function abortLate(
 }
 
 export async function expireIds({ runtime, expiryClock, config, logger }: UpkeepOptions): Promise<void> {
-  const beforeMs = expiryClock.now() - config.idExpirationMs;
+  const beforeMs = expiryClock.now() - config.transactionalIdExpirationMs;
   const removed = await fulfilled(
     runtime.writeAll('expire-transactional-ids', ({ transactions }) => {
       const records: TransactionRecord[] = [];

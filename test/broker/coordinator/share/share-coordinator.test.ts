@@ -57,13 +57,13 @@ async function start(writer = new PrunedLog(), topics: Record<string, number[]> 
     onWritten: () => {},
     lostOffsets: NO_LOSSES,
     config: {
-      updatesPerSnapshot: 3,
-      coldSnapshotIntervalMs: 5 * MINUTE_MS,
-      pruneIntervalMs: MINUTE_MS,
-      appendLingerMs: 0,
-      writeTimeoutMs: 10 * MINUTE_MS,
-      loadBufferBytes: 1 << 20,
-      compression: 'none',
+      shareCoordinatorSnapshotUpdateRecordsPerSnapshot: 3,
+      shareCoordinatorColdPartitionSnapshotIntervalMs: 5 * MINUTE_MS,
+      shareCoordinatorStateTopicPruneIntervalMs: MINUTE_MS,
+      shareCoordinatorAppendLingerMs: 0,
+      shareCoordinatorWriteTimeoutMs: 10 * MINUTE_MS,
+      shareCoordinatorLoadBufferSize: 1 << 20,
+      shareCoordinatorStateTopicCompressionCodec: 0,
     },
   });
   await coordinator.elect(0, 0);

@@ -45,11 +45,11 @@ export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
 
 /** Kafka's default transaction coordinator config. */
 export const DEFAULT_TRANSACTION_COORDINATOR_CONFIG: TransactionCoordinatorConfig = {
-  maxTimeoutMs: 900_000,
-  idExpirationMs: 7 * 24 * 60 * 60 * 1000,
-  timeoutCheckIntervalMs: 10_000,
-  expiryCheckIntervalMs: 3_600_000,
-  markerWaitMaxMs: 100,
-  isTwoPhaseCommitEnabled: false,
-  loadBufferBytes: 5 * 1024 * 1024,
+  transactionMaxTimeoutMs: 900_000,
+  transactionalIdExpirationMs: 7 * 24 * 60 * 60 * 1000,
+  transactionAbortTimedOutTransactionCleanupIntervalMs: 10_000,
+  transactionRemoveExpiredTransactionCleanupIntervalMs: 3_600_000,
+  addPartitionsToTxnRetryBackoffMaxMs: 100,
+  transactionTwoPhaseCommitEnable: false,
+  transactionStateLogLoadBufferSize: 5 * 1024 * 1024,
 };

@@ -21,7 +21,7 @@ it('a transaction that exceeds its timeout is aborted and its producer is fenced
 });
 
 it('a two-phase commit transaction never times out', async () => {
-  const fixture = await TransactionFixture.elected({ config: { isTwoPhaseCommitEnabled: true } });
+  const fixture = await TransactionFixture.elected({ config: { transactionTwoPhaseCommitEnable: true } });
   const producer = await fixture.coordinator.initProducerId({
     transactionalId: ID,
     transactionTimeoutMs: 0,
@@ -35,7 +35,7 @@ it('a two-phase commit transaction never times out', async () => {
 });
 
 it('an unused transactional ID expires, but not while its transaction is open', async () => {
-  const config = { idExpirationMs: 50_000, expiryCheckIntervalMs: 10_000 };
+  const config = { transactionalIdExpirationMs: 50_000, transactionRemoveExpiredTransactionCleanupIntervalMs: 10_000 };
   const fixture = await TransactionFixture.elected({ config });
   const producer = await fixture.init(null, 80_000);
   await fixture.add(producer);
