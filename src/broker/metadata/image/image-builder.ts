@@ -169,9 +169,6 @@ export class ImageBuilder {
       topics: changes,
       configs: this.#configs.changes(),
       brokers: this.#brokers.changes(),
-      controllers: this.#controllers.changes(),
-      features: this.#features.changes(),
-      clientQuotas: this.#clientQuotas.changes(),
       scramCredentials: this.#scramCredentials.changes(),
       kept: this.#kept.changes(),
     };
@@ -309,9 +306,6 @@ export function deltaBetween(from: MetadataImage, to: MetadataImage): MetadataDe
     ),
     configs: changesBetween(from.configsByResource, to.configsByResource),
     brokers: changesBetween(from.brokers, to.brokers),
-    controllers: changesBetween(from.controllers, to.controllers),
-    features: changesBetween(from.features, to.features),
-    clientQuotas: changesBetween(from.clientQuotas, to.clientQuotas),
     scramCredentials: changesBetween(from.scramCredentials, to.scramCredentials),
     kept: changesBetween(from.kept, to.kept),
   };

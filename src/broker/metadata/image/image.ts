@@ -239,10 +239,6 @@ export interface MetadataDelta {
   /** The changed configs of each resource, keyed by `configKey`. */
   readonly configs: ReadonlyMap<string, Change<Configs>>;
   readonly brokers: ReadonlyMap<number, Change<BrokerRegistration>>;
-  readonly controllers: ReadonlyMap<number, Change<ControllerRegistration>>;
-  readonly features: ReadonlyMap<string, Change<number>>;
-  /** Keyed by `quotaKey`. */
-  readonly clientQuotas: ReadonlyMap<string, Change<ClientQuotas>>;
   /** Keyed by `scramKey`. */
   readonly scramCredentials: ReadonlyMap<string, Change<ScramCredential>>;
   readonly kept: ReadonlyMap<string, Change<MetadataRecord>>;
