@@ -7,21 +7,14 @@ export type EarlyHandler = (...request: Parameters<FrameHandler>) => ReturnType<
 export class DeferredDispatcher {
   /** Handles certain requests before the node is ready. */
   early: EarlyHandler | undefined;
-  readonly #ready: Promise<void>;
-  #resolveReady: () => void = () => {};
+  readonly #ready = Promise.withResolvers<void>();
   #dispatch: FrameHandler | undefined;
-
-  constructor() {
-    this.#ready = new Promise((resolve) => {
-      this.#resolveReady = resolve;
-    });
-  }
 
   dispatch(frame: Buffer, connection: Connection, slot: ResponseSlot): ReturnType<FrameHandler> {
     if (this.#dispatch !== undefined) return this.#dispatch(frame, connection, slot);
     const response = this.early?.(frame, connection, slot);
     if (response !== undefined) return response;
-    return this.#ready.then(() => this.#dispatch!(frame, connection, slot));
+    return this.#ready.promise.then(() => this.#dispatch!(frame, connection, slot));
   }
 
   get isReady(): boolean {
@@ -30,6 +23,6 @@ export class DeferredDispatcher {
 
   start(dispatch: FrameHandler): void {
     this.#dispatch = dispatch;
-    this.#resolveReady();
+    this.#ready.resolve();
   }
 }

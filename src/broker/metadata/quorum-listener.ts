@@ -36,17 +36,13 @@ export class QuorumListener implements RaftListener {
   readonly #leaderCallbacks: (() => void)[] = [];
   #parts!: QuorumParts;
   #state: 'loading' | 'publishing' | 'loaded' | 'failed' = 'loading';
-  #resolveLoaded!: () => void;
-  #rejectLoaded!: (failure: Error) => void;
+  readonly #loaded = Promise.withResolvers<void>();
 
   constructor(options: QuorumListenerOptions) {
     this.#options = options;
     const { clusterId, logger } = options;
     this.loader = new MetadataLoader({ clusterId, logger, onFailure: (failure) => this.fail(failure) });
-    this.loaded = new Promise((resolve, reject) => {
-      this.#resolveLoaded = resolve;
-      this.#rejectLoaded = reject;
-    });
+    this.loaded = this.#loaded.promise;
     this.loaded.catch(() => {});
   }
 
@@ -86,7 +82,7 @@ export class QuorumListener implements RaftListener {
         // NOT_CONTROLLER is not a failure here. It means that a new election took place during activation, and was won
         // either by another node or by this node again.
         if (failure instanceof KafkaError && failure.error === 'NOT_CONTROLLER') return;
-        this.#rejectLoaded(failure);
+        this.#loaded.reject(failure);
         this.#options.logger.error({ err: failure }, 'activating this controller failed');
       },
     );
@@ -103,14 +99,14 @@ export class QuorumListener implements RaftListener {
   /** Called when the log or the loader fails. */
   fail(failure: Error): void {
     this.#parts.controller.revert();
-    this.#rejectLoaded(failure);
+    this.#loaded.reject(failure);
     if (this.#state === 'loaded') this.#options.onFatal(failure);
     this.#state = 'failed';
   }
 
   /** Rejects `loaded` if it is still pending. */
   close(): void {
-    this.#rejectLoaded(new Error('the node was closed before its metadata was loaded'));
+    this.#loaded.reject(new Error('the node was closed before its metadata was loaded'));
   }
 
   #isNewCluster(): boolean {
@@ -131,6 +127,6 @@ export class QuorumListener implements RaftListener {
   #finishLoading(): void {
     if (this.#state !== 'publishing') return;
     this.#state = 'loaded';
-    this.#resolveLoaded();
+    this.#loaded.resolve();
   }
 }

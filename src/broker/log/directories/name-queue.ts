@@ -22,10 +22,7 @@ export class NameQueue {
    */
   async runAll(names: readonly string[], width: number, work: (name: string) => Promise<void>): Promise<void> {
     const queued = names.map((name) => {
-      let begin = (): void => {};
-      const ready = new Promise<void>((resolve) => {
-        begin = resolve;
-      });
+      const { promise: ready, resolve: begin } = Promise.withResolvers<void>();
       const done = this.run(name, () => ready.then(() => work(name)));
       return { begin, done };
     });
