@@ -1,5 +1,6 @@
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import { readInt64 } from '../../../../protocol/wire/integers.ts';
+import { countWhile } from '../../../common/collections/binary-search.ts';
 import { ensureCapacity } from './offset-index.ts';
 
 const ENTRY_BYTES = 34;
@@ -139,13 +140,7 @@ export class TransactionIndex {
 
   /** The number of transactions with markers below `offset`. */
   countBelow(offset: number): number {
-    let low = 0;
-    for (let high = this.#count; low < high;) {
-      const middle = (low + high) >>> 1;
-      if (readInt64(this.#bytes, middle * ENTRY_BYTES + 18) < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return countWhile(this.#count, (entry) => readInt64(this.#bytes, entry * ENTRY_BYTES + 18) < offset);
   }
 
   /** Removes transactions with markers at or above `offset`. */

@@ -4,6 +4,7 @@
  */
 
 import { sameClusterId } from '../../../../protocol/cluster-id.ts';
+import type { ErrorName } from '../../../../protocol/errors.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { MAX_NODES } from '../../../common/config/cluster-size.ts';
 import { abridged } from '../../../common/text/wording.ts';
@@ -184,13 +185,7 @@ export function unregisterBroker(state: MetadataImage, config: ControllerConfig,
 
 /** Throws STALE_BROKER_EPOCH unless the broker is registered with that epoch. */
 export function checkBrokerEpoch(state: MetadataImage, brokerId: number, brokerEpoch: number): BrokerRegistration {
-  const broker = state.brokers.get(brokerId);
-  if (broker === undefined) {
-    throw new KafkaError(
-      'STALE_BROKER_EPOCH',
-      `The controller does not know broker ${brokerId}. The broker must register again.`,
-    );
-  }
+  const broker = registration(state, brokerId, 'STALE_BROKER_EPOCH');
   if (broker.epoch !== brokerEpoch) {
     throw new KafkaError(
       'STALE_BROKER_EPOCH',
@@ -201,13 +196,10 @@ export function checkBrokerEpoch(state: MetadataImage, brokerId: number, brokerE
   return broker;
 }
 
-function registration(state: MetadataImage, brokerId: number): BrokerRegistration {
+function registration(state: MetadataImage, brokerId: number, error: ErrorName = 'BROKER_ID_NOT_REGISTERED') {
   const broker = state.brokers.get(brokerId);
   if (broker === undefined) {
-    throw new KafkaError(
-      'BROKER_ID_NOT_REGISTERED',
-      `The controller does not know broker ${brokerId}. The broker must register again.`,
-    );
+    throw new KafkaError(error, `The controller does not know broker ${brokerId}. The broker must register again.`);
   }
   return broker;
 }
