@@ -61,7 +61,6 @@ export function buildBrokerConfig(settings: Settings, clusterId: string | null, 
     ...plain,
     ...structured,
     settings,
-    get: (key: string) => settings.value(key),
     original: (key: string) => settings.originals.get(key),
   });
 }

@@ -5,7 +5,7 @@ import type { samsaKeys } from '../../common/config/catalogue/samsa.ts';
 import type { HttpEndpoint } from '../../common/config/http-listeners.ts';
 import type { Endpoint, SecurityProtocol } from '../../common/config/listeners.ts';
 import type { Settings } from '../../common/config/settings.ts';
-import type { ConfigValue, ValueOf } from '../../common/config/value.ts';
+import type { ValueOf } from '../../common/config/value.ts';
 import type { ListenerConfig } from './listener-config.ts';
 import type { QuorumConfig } from './quorum-config.ts';
 import type { HttpAuthentication } from './security/http-authentication.ts';
@@ -87,8 +87,6 @@ export interface StructuredFields extends QuorumConfig {
 
 /** A validated broker configuration. Sizes and durations are numbers; longs are limited to ±(2^53 − 1). */
 export interface BrokerConfig extends PlainFields, StructuredFields {
-  /** Returns the value of a key in the config catalogue, or undefined if the key is unknown. */
-  get(key: string): ConfigValue | undefined;
   /** Returns the unparsed value that the user supplied for a key, or undefined if the key is not set. */
   original(key: string): string | undefined;
   readonly settings: Settings;

@@ -11,7 +11,7 @@ import { PatternError, type PatternMatcher } from '../../common/patterns/pattern
 import { abridged } from '../../common/text/wording.ts';
 import { checkParses } from './check-parses.ts';
 
-const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(clientMetricsKeys));
+export const clientMetricsCatalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(clientMetricsKeys));
 
 export const MIN_PUSH_INTERVAL_MS = 100;
 export const MAX_PUSH_INTERVAL_MS = 3_600_000;
@@ -35,10 +35,6 @@ export interface ClientMetricsSubscription {
   readonly match: ReadonlyMap<ClientSelector, string>;
 }
 
-export function clientMetricsCatalogue(): ReadonlyMap<string, ConfigKey> {
-  return catalogue;
-}
-
 /**
  * Parses a subscription's configs and fills in the defaults. Throws `KafkaError` if `match` is malformed, but does not
  * compile the patterns in it.
@@ -59,11 +55,11 @@ export function clientMetricsSubscription(configs: ReadonlyMap<string, string>):
  */
 export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string>): void {
   for (const [name, text] of configs) {
-    const key = catalogue.get(name);
+    const key = clientMetricsCatalogue.get(name);
     if (key === undefined) {
       throw new KafkaError(
         'INVALID_REQUEST',
-        `Client metrics subscriptions have no config '${abridged(name)}'. Use one of ${[...catalogue.keys()].join(', ')}.`,
+        `Client metrics subscriptions have no config '${abridged(name)}'. Use one of ${[...clientMetricsCatalogue.keys()].join(', ')}.`,
       );
     }
     checkParses(name, key, text);

@@ -109,7 +109,7 @@ export function describeGroupConfigs(
   dynamic = NO_DYNAMIC_CONFIGS,
 ): ConfigEntry[] {
   const settings = broker.settings.with(new Map([...dynamic.clusterDefault, ...dynamic.broker]));
-  const shown = [...groupKeys()].filter(([name, key]) => !key.internal || overrides.has(name));
+  const shown = [...groupKeys].filter(([name, key]) => !key.internal || overrides.has(name));
   return shown.map(([name, key]) => {
     const override = overrides.get(name);
     const value = override ?? groupDefault(settings, name);
@@ -125,7 +125,7 @@ export function describeGroupConfigs(
 
 /** All configs of a client metrics subscription. `overrides` are the values set on the subscription. */
 export function describeClientMetricsConfigs(overrides: ReadonlyMap<string, string>): ConfigEntry[] {
-  return Array.from(clientMetricsCatalogue(), ([name, key]) => {
+  return Array.from(clientMetricsCatalogue, ([name, key]) => {
     const stored = overrides.get(name);
     const override = stored === undefined ? undefined : parseValue(name, key, stored).text;
     const own = override === undefined ? [] : [{ name, value: override, source: ConfigSource.CLIENT_METRICS_CONFIG }];

@@ -15,7 +15,7 @@ import { assignorNames } from './assignors.ts';
 import { checkParses } from './check-parses.ts';
 
 const keys = { ...groupResourceKeys, ...laterGroupKeys };
-const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(keys));
+export const groupKeys: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(keys));
 const RACK_TAGS = 'streams.rack.aware.assignment.tags';
 const ASSIGNOR = 'streams.assignor.name';
 const DEAD_LETTERS = 'errors.deadletterqueue.topic.name';
@@ -54,10 +54,6 @@ const LIMIT_NAMES: Readonly<Record<string, string>> = {
   'group.streams.max.num.warmup.replicas': 'group.streams.max.warmup.replicas',
 };
 
-export function groupKeys(): ReadonlyMap<string, ConfigKey> {
-  return catalogue;
-}
-
 /** The broker key that provides the default for `name`; undefined if the default is fixed. */
 export function groupSynonym(name: string): string | undefined {
   const synonym = name === ASSIGNOR ? 'group.streams.assignors' : `group.${name}`;
@@ -67,7 +63,7 @@ export function groupSynonym(name: string): string | undefined {
 export function groupDefault(settings: Settings, name: string): string | null {
   if (name === ASSIGNOR) return assignorNames(settings, 'group.streams.assignors')[0]!;
   const synonym = groupSynonym(name);
-  return (synonym === undefined ? undefined : settings.text(synonym)) ?? catalogue.get(name)?.default ?? null;
+  return (synonym === undefined ? undefined : settings.text(synonym)) ?? groupKeys.get(name)?.default ?? null;
 }
 
 /**
@@ -94,13 +90,13 @@ export function rackAwareTags(settings: Settings, configs: ReadonlyMap<string, s
  */
 export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<string, string>): void {
   for (const name of configs.keys()) {
-    if (!catalogue.has(name)) throw invalid(`Groups have no config '${abridged(name)}'. Check its spelling.`);
+    if (!groupKeys.has(name)) throw invalid(`Groups have no config '${abridged(name)}'. Check its spelling.`);
   }
 
   const tags = splitList(configs.get(RACK_TAGS) ?? '');
   if (new Set(tags).size < tags.length) throw invalid(`${RACK_TAGS} has a repeated tag. List each tag once.`);
 
-  for (const [name, text] of configs) checkParses(name, catalogue.get(name)!, text);
+  for (const [name, text] of configs) checkParses(name, groupKeys.get(name)!, text);
   for (const name of LIMITED) {
     const text = configs.get(name);
     if (text !== undefined) checkLimits(settings, name, Number(text));

@@ -80,12 +80,12 @@ function checkValue(resourceType: number, resourceName: string, key: string, val
       validateDynamicConfigs(resourceName, new Map([[key, value]]));
       return 'usable';
     case ConfigResourceType.CLIENT_METRICS:
-      if (!clientMetricsCatalogue().has(key)) return 'unknown';
+      if (!clientMetricsCatalogue.has(key)) return 'unknown';
       validateClientMetricsConfigs(new Map([[key, value]]));
       return 'usable';
     case ConfigResourceType.TOPIC:
     case ConfigResourceType.GROUP: {
-      const definition = resourceType === ConfigResourceType.TOPIC ? findTopicKey(key) : groupKeys().get(key);
+      const definition = resourceType === ConfigResourceType.TOPIC ? findTopicKey(key) : groupKeys.get(key);
       if (definition === undefined) return 'unknown';
       parseValue(key, definition, value);
       return 'usable';

@@ -46,7 +46,7 @@ test('every config key that is listed as implemented is read somewhere in the so
   const source = readSources(join(import.meta.dirname, '../../../src'));
   const throughTopics = IMPLEMENTED_TOPIC_KEYS.flatMap((name) => findTopicKey(name)!.brokerKeys ?? []);
   // Broker defaults and limits for group configs are looked up by names derived from the group config names.
-  const throughGroups = [...groupKeys().keys()].flatMap((name) =>
+  const throughGroups = [...groupKeys.keys()].flatMap((name) =>
     ['.', '.min.', '.max.'].map((bound) => `group.${name.replace('.', bound)}`),
   );
   // These keys do not appear literally in the source: they are passed to the OAuth client as a group, and it looks them

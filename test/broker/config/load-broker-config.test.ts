@@ -65,8 +65,8 @@ describe('loadBrokerConfig', () => {
       offsetsTopicReplicationFactor: 1,
     });
     expect(config.original('offsets.topic.replication.factor')).toBe('1');
-    expect(config.get('num.io.threads')).toBe(8);
-    expect(config.get('no.such.key')).toBeUndefined();
+    expect(config.settings.value('num.io.threads')).toBe(8);
+    expect(config.settings.value('no.such.key')).toBeUndefined();
   });
 
   test('supports single-role nodes', () => {
