@@ -18,7 +18,7 @@ import { type BrokerLink, ConnectionPool } from './connection/connection-pool.ts
 import { PacedLink } from './connection/paced-link.ts';
 import { Throttles } from './connection/throttles.ts';
 import { hasUnknownOutcome } from './connection/unknown-outcome.ts';
-import { MissingTopicError, throwIfFailed, throwIfTopicFailed } from './errors.ts';
+import { isError, MissingTopicError, noLeaderError, throwIfFailed, throwIfTopicFailed } from './errors.ts';
 
 /** The last FindCoordinator version that takes a single key. */
 const FIND_COORDINATOR_VERSION = 3;
@@ -283,6 +283,29 @@ export class Cluster {
     const unknown = partitions.filter((each) => (leaderOf(each) ?? -1) < 0);
     if (unknown.length > 0) await this.metadata([...new Set(unknown.map(({ topic }) => topic))]);
     return partitions.map(leaderOf);
+  }
+
+  /** Sends a request to the leader of one partition. Rejects with a retriable error if it has none. */
+  async toLeaderOf<Req extends Message, Res extends Message>(
+    place: TopicPartition,
+    api: Api<Req, Res>,
+    body: Encodable<Req>,
+    options?: SendOptions,
+  ): Promise<Decoded<Res>> {
+    const [leader] = await this.leadersOf([place]);
+    if (leader === undefined || leader < 0) throw noLeaderError(place, leader);
+    return this.toLeader(leader, [place], api, body, options);
+  }
+
+  /** Like `retrying`, for work in one partition. It follows leader changes, and gives up if the topic has been deleted. */
+  retryingIn<T>({ topic, partition }: TopicPartition, work: () => Promise<T>): Promise<T> {
+    return this.retrying(() =>
+      work().catch(async (failure: unknown) => {
+        this.forgetLeader(topic, partition);
+        if (isError(failure, 'UNKNOWN_TOPIC_OR_PARTITION')) await this.topic(topic);
+        throw failure;
+      }),
+    );
   }
 
   /**

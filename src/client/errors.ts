@@ -1,4 +1,5 @@
-import { ErrorCode, errorName, KafkaError } from '../../protocol/errors.ts';
+import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 import { hasUnknownOutcome, withUnknownOutcome } from './connection/unknown-outcome.ts';
 
@@ -66,7 +67,23 @@ export function requestError(failure: unknown): KafkaError {
   throw failure;
 }
 
-/** A `catch` handler for topic changes: rethrows the error unless the topic was deleted in the meantime. */
-export function unlessDeleted(failure: unknown): void {
-  if (!(failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION')) throw failure;
+/** @param leader undefined if the partition does not exist */
+export function noLeaderError(place: TopicPartition, leader: number | undefined): KafkaError {
+  return leader === undefined
+    ? new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${partitionName(place)}`)
+    : new KafkaError('LEADER_NOT_AVAILABLE', `${partitionName(place)} has no leader at the moment`);
 }
+
+export function isError(failure: unknown, ...names: readonly ErrorName[]): failure is KafkaError {
+  return failure instanceof KafkaError && names.includes(failure.error);
+}
+
+/** A `catch` handler that returns undefined for these errors, and rethrows all others. */
+export function ignoring(...names: readonly ErrorName[]): (failure: unknown) => undefined {
+  return (failure) => {
+    if (!isError(failure, ...names)) throw failure;
+  };
+}
+
+/** A `catch` handler for topic changes: rethrows the error unless the topic was deleted in the meantime. */
+export const unlessDeleted = ignoring('UNKNOWN_TOPIC_OR_PARTITION');

@@ -1,6 +1,9 @@
 import { EARLIEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
+import type { Cluster } from '../client/cluster.ts';
 import type { Position } from '../client/consume/fetch.ts';
+import { scan } from '../client/consume/scan.ts';
+import { requestError } from '../client/errors.ts';
 import { findGroup, lagsOf } from '../client/groups/groups.ts';
 import { checkDrained } from '../client/share/job-counts.ts';
 import type { Clock } from '../common/platform/clock.ts';
@@ -22,7 +25,7 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
     if (lags.length === 0) throw new Error(`group ${groupId} has no partitions and has committed nothing`);
     for (const { topic, partition, offset, end } of lags) {
       const position = offset ?? (await client.listOffset(topic, partition, EARLIEST_TIMESTAMP));
-      if (end === null || !(await hasMessages(client, { topic, partition, offset: position }, end))) continue;
+      if (end === null || !(await hasMessages(cluster, { topic, partition, offset: position }, end))) continue;
       const reason = `group ${groupId} has not read all of ${partitionName({ topic, partition })}`;
       if (offset !== null) throw new Error(`${reason}: ${offset} is committed, the end offset is ${end}`);
       throw new Error(`${reason}: nothing is committed, the end offset is ${end}`);
@@ -36,13 +39,15 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
  * Whether there are any messages between `start` and `end`. Comparing offsets is not enough, because transaction
  * markers and aborted messages also occupy offsets.
  */
-async function hasMessages(client: EmbeddedLink, start: Position, end: number): Promise<boolean> {
-  for (let position = start; position.offset < end;) {
-    const wanted = { partitions: [position], maxMessages: 1, isolation: 'read_committed' } as const;
-    const [read] = await client.fetch(wanted);
-    const isAtEnd = read === undefined || read.nextOffset === position.offset;
-    if (isAtEnd || read.error !== null || read.messages.length > 0) return true;
-    position = { ...position, offset: read.nextOffset };
+async function hasMessages(cluster: Cluster, start: Position, end: number): Promise<boolean> {
+  try {
+    for await (const { messages } of scan(cluster, start, end, { maxMessages: 1, isolation: 'read_committed' })) {
+      if (messages.length > 0) return true;
+    }
+    return false;
+  } catch (failure) {
+    // An open transaction, for example, may still add messages.
+    requestError(failure);
+    return true;
   }
-  return false;
 }

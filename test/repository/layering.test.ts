@@ -246,6 +246,7 @@ const fetchers = [
   'client/groups/group-consumer.ts',
   'client/local/local-client.ts',
   'client/consume/partition-reader.ts',
+  'client/consume/scan.ts',
   'client/schemas/schemas-topic.ts',
   'client/share/dead-letters.ts',
   'client/share/backlog.ts',
@@ -262,6 +263,11 @@ const fetchers = [
   'services/init/seed-records.ts',
   // Reads a registry that an administrator has chosen to copy.
   'admin/copy/schemas.ts',
+  // They take batches as they are stored, one fetch at a time.
+  'admin/backup/copy-log.ts',
+  'admin/backup/slice-selection.ts',
+  'admin/mirror/delayed-messages.ts',
+  'admin/mirror/write-rhythm.ts',
   // A `ScanBudget` or a `RegistryBudget`.
   'client/share/dead-letter-log.ts',
   'services/schema-registry/store/store.ts',
@@ -311,8 +317,7 @@ const restrictedExports: readonly (readonly [module: string, names: readonly str
   ],
   ['src/client/consume/fetch.ts', ['Fetcher'], fetchers],
   ['src/client/consume/partition-reader.ts', ['PartitionReader'], fetchers],
-  ['src/client/schemas/schemas-topic.ts', ['readFrom'], fetchers],
-  ['src/client/share/dead-letter-log.ts', ['readAt'], fetchers],
+  ['src/client/consume/scan.ts', ['scan', 'readPart'], fetchers],
   ['src/common/json/untrusted-json.ts', ['parseUntrustedJson'], jsonParsers],
   // A client in a broker needs the ports that move decompression off the event loop, which `openClient` supplies.
   ['src/client/cluster.ts', ['Cluster'], ['client', 'cli', 'embedded/cluster', 'broker/peers/admin-client.ts']],
@@ -423,7 +428,7 @@ describe('layering', () => {
       import type { Cluster } from '../../client/cluster.ts';
       import { gunzipSync } from 'node:zlib';
       export { Fetcher } from '../../client/consume/fetch.ts';
-      const lazy = () => import('../../client/schemas/schemas-topic.ts');
+      const lazy = () => import('../../client/consume/scan.ts');
       batch.legacyMessages();
       const values = (await client.fetch(wanted)).map(JSON.parse);
     `;
@@ -433,7 +438,8 @@ describe('layering', () => {
       'decompress',
       'node:zlib',
       'Fetcher',
-      'readFrom',
+      'scan',
+      'readPart',
       'legacyMessages',
       'fetch',
       'JSON.parse',

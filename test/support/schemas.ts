@@ -4,7 +4,8 @@ import { ORIGIN_HEADER } from '../../protocol/samsa/mirror.ts';
 import { RegistrySnapshot } from '../../src/admin/copy/registry-snapshot.ts';
 import { offsetRangeOf } from '../../src/admin/copy/schemas.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
-import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../src/client/schemas/schemas-topic.ts';
+import { scan } from '../../src/client/consume/scan.ts';
+import { appendAt, createSchemasTopic, type SchemaRecord } from '../../src/client/schemas/schemas-topic.ts';
 
 const PLACE = { topic: '_schemas', partition: 0 };
 
@@ -21,10 +22,8 @@ export function readSchemas(cluster: Cluster): Promise<SchemaRecord[]> {
   return cluster.retrying(async () => {
     const records: SchemaRecord[] = [];
     const { start = 0, end = 0 } = (await offsetRangeOf(cluster, PLACE.topic)) ?? {};
-    for (let offset = start; offset < end;) {
-      const { messages, nextOffset } = await readFrom(cluster, PLACE, offset);
+    for await (const { messages } of scan(cluster, { ...PLACE, offset: start }, end)) {
       for (const { key, value } of messages) records.push({ key: String(key), value: value && String(value) });
-      offset = nextOffset;
     }
     return records;
   });

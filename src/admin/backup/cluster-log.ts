@@ -9,14 +9,13 @@ import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { type Listing, listCompletely } from '../../client/resources/coordinator-listing.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
-import { toLeader } from '../copy/stored-batches.ts';
 
 /** The offset at which a leader epoch ends in the leader's log; −1 if the leader does not know the epoch. */
 export function endOfEpoch(cluster: Cluster, place: TopicPartition, leaderEpoch: number): Promise<number> {
-  return toLeader(cluster, place, async (leader) => {
+  return cluster.retryingIn(place, async () => {
     const topics = [{ topic: place.topic, partitions: [{ partition: place.partition, leaderEpoch }] }];
     const body = { replicaId: CONSUMER_REPLICA_ID, topics };
-    const found = (await cluster.toLeader(leader, [place], OFFSET_FOR_LEADER_EPOCH, body)).topics[0]!.partitions[0]!;
+    const found = (await cluster.toLeaderOf(place, OFFSET_FOR_LEADER_EPOCH, body)).topics[0]!.partitions[0]!;
     throwIfFailed(found, `OffsetForLeaderEpoch for ${partitionName(place)}`);
     return found.endOffset;
   });

@@ -3,13 +3,11 @@
  * records.
  */
 
-import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { listOffsets } from '../../client/consume/offsets.ts';
-import { fetchBatches } from '../copy/stored-batches.ts';
+import { readPart, STORED_BATCHES } from '../../client/consume/scan.ts';
+import { isError } from '../../client/errors.ts';
 import { type Archive, type ArchivedLog, BackupError, refusalOf } from './archive.ts';
 import { endOfEpoch } from './cluster-log.ts';
 import type { Advance } from './transfer.ts';
@@ -85,16 +83,15 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
   let bytes = 0;
   while (offset < range.endOffset) {
     const from = offset;
-    const batches = await fetchBatches(cluster, range, from, signal).catch((failure: unknown) => {
-      if (failure instanceof KafkaError && failure.error === 'OFFSET_OUT_OF_RANGE') return undefined;
-      throw failure;
+    const read = readPart(cluster, { topic, partition, offset }, { ...STORED_BATCHES, signal });
+    const { batches, nextOffset } = await read.catch((failure: unknown) => {
+      throw isError(failure, 'OFFSET_OUT_OF_RANGE') ? truncated() : failure;
     });
+    offset = Math.min(nextOffset, range.endOffset);
     if (batches === undefined) {
-      const startOffset = (await listOffsets(cluster, [range], EARLIEST_TIMESTAMP)).get(name)!;
-      if (startOffset <= from) throw truncated();
       // Retention has deleted these records before they could be copied.
-      advance(Math.min(startOffset, range.endOffset) - from, 0);
-      return copyLog(range, emptyLog(startOffset, log.isContinuation), ports);
+      advance(offset - from, 0);
+      return copyLog(range, emptyLog(nextOffset, log.isContinuation), ports);
     }
 
     // After a leader change, check that the new leader still has the records that were already copied.
@@ -112,7 +109,6 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
       leaderEpoch = batch.partitionLeaderEpoch;
     }
 
-    offset = Math.min(batches.at(-1)!.nextOffset, range.endOffset);
     if (count < offset - from) ports.onGap();
     advance(offset - from, bytes - before);
     if (bytes === 0 || (bytes < segmentBytes && offset < range.endOffset)) continue;

@@ -1,12 +1,13 @@
 /** Finds the records of one partition that belong to a slice. */
+
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import { controlType } from '../../../protocol/records/control.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/consume/offsets.ts';
+import { STORED_BATCHES, scan } from '../../client/consume/scan.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type IntegerKey, IntegerSet, integerKey } from '../../common/collections/safe-keys.ts';
-import { fetchBatches } from '../copy/stored-batches.ts';
 import type { Job } from './backup-pass.ts';
 import { isCompacted } from './copy-log.ts';
 
@@ -62,10 +63,10 @@ async function committedSpans(cluster: Cluster, job: Job, from: number, signal: 
   const spans: Span[] = [];
   const open = new Map<IntegerKey, Span[]>();
 
-  for (let offset = from; offset < job.endOffset;) {
-    for (const batch of await fetchBatches(cluster, job, offset, signal)) {
+  const parts = scan(cluster, { ...job, offset: from }, job.endOffset, { ...STORED_BATCHES, signal });
+  for await (const { batches = [] } of parts) {
+    for (const batch of batches) {
       const { nextOffset, count } = batch;
-      offset = nextOffset;
       if (nextOffset > job.endOffset || count === 0) continue;
 
       const producer = integerKey(batch.producerId);

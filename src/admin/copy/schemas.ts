@@ -1,11 +1,11 @@
 /** Copies a schema registry's records between clusters. Schemas keep their IDs, which messages refer to. */
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { ORIGIN_HEADER } from '../../../protocol/samsa/mirror.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { existing, listOffsets } from '../../client/consume/offsets.ts';
-import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
+import { boundsOf, existing } from '../../client/consume/offsets.ts';
+import { scan } from '../../client/consume/scan.ts';
+import { appendAt, createSchemasTopic, REGISTRY_READ, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
 import { brokerLimits, mapInSlices } from './limits.ts';
 import { RegistrySnapshot } from './registry-snapshot.ts';
 import { type SchemaScope, type SchemaSelection, selectSchemas } from './schema-selection.ts';
@@ -56,9 +56,12 @@ export async function readRegistry(cluster: Cluster, topic: string) {
   const range = await offsetRangeOf(cluster, topic);
   if (range === undefined) return { snapshot, endOffset: undefined };
   let offset = range.start;
-  while (offset < range.end) {
-    const { messages, nextOffset } = await readFrom(cluster, { topic, partition: 0 }, offset);
-    if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', `the leader of ${topic} is catching up`);
+  for await (const { messages, nextOffset } of scan(
+    cluster,
+    { topic, partition: 0, offset },
+    range.end,
+    REGISTRY_READ,
+  )) {
     await mapInSlices(cluster, messages, (message) => snapshot.add(message));
     offset = nextOffset;
   }
@@ -69,9 +72,8 @@ export async function readRegistry(cluster: Cluster, topic: string) {
 export async function offsetRangeOf(cluster: Cluster, topic: string) {
   const place = { topic, partition: 0 };
   if ((await existing(cluster, [place])).length === 0) return undefined;
-  const offsetAt = async (timestamp: number) =>
-    (await listOffsets(cluster, [place], timestamp)).get(partitionName(place))!;
-  return { start: await offsetAt(EARLIEST_TIMESTAMP), end: await offsetAt(LATEST_TIMESTAMP) };
+  const [start, end] = (await cluster.retrying(() => boundsOf(cluster, [place])))[0]!;
+  return { start, end };
 }
 
 /** Rejects with a retriable error if the topic no longer ends at the offset. */

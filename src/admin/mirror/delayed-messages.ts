@@ -2,6 +2,7 @@
  * Copies a source's pending delayed messages at promotion (ADR 0130). They are not in their topics until they are due,
  * so the mirror's fetchers never see them.
  */
+
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { mirroredProducerId } from '../../../protocol/samsa/producer-ids.ts';
@@ -11,7 +12,8 @@ import { DESCRIBE_PRODUCERS } from '../../../protocol/schema/61-describe-produce
 import { partitionKey, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { FETCH_VERSION } from '../../client/consume/fetch.ts';
-import { listOffsets } from '../../client/consume/offsets.ts';
+import { listOffsets, offsetOf } from '../../client/consume/offsets.ts';
+import { STORED_BATCHES, scan } from '../../client/consume/scan.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { scheduledCount } from '../../client/samsa/scheduling.ts';
 import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
@@ -25,7 +27,7 @@ import {
   lackOfRoom,
   type SchedulerLog,
 } from '../copy/pending-messages.ts';
-import { fetchBatches, toLeader } from '../copy/stored-batches.ts';
+
 import type { MirrorTopic } from './mirror-topics.ts';
 
 /**
@@ -55,10 +57,10 @@ export async function mayReadScheduler(cluster: Cluster): Promise<boolean> {
   const place = { topic: SCHEDULED_MESSAGES_TOPIC, partition: 0 };
   const { topics } = await cluster.retrying(() => cluster.metadata([place.topic]));
   if (topics[0]?.errorCode !== ErrorCode.NONE) return false;
-  return toLeader(cluster, place, async (leader) => {
+  return cluster.retryingIn(place, async () => {
     const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }];
     const body = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, topics: [{ topic: place.topic, partitions }] };
-    const { responses } = await cluster.toLeader(leader, [place], FETCH, body, { maxVersion: FETCH_VERSION });
+    const { responses } = await cluster.toLeaderOf(place, FETCH, body, { maxVersion: FETCH_VERSION });
     return responses[0]?.partitions[0]?.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED;
   });
 }
@@ -131,11 +133,14 @@ export async function copyDelayedMessages(
     const place = { topic: SCHEDULED_MESSAGES_TOPIC, partition };
     const log: SchedulerLog = {
       async *read() {
-        let offset = (await listOffsets(source, [place], EARLIEST_TIMESTAMP)).get(partitionName(place))!;
-        while (offset < endOffsets[partition]!) {
-          const batches = await fetchBatches(source, place, offset);
+        const offset = await source.retrying(() => offsetOf(source, place, EARLIEST_TIMESTAMP));
+        for await (const { batches = [] } of scan(
+          source,
+          { ...place, offset },
+          endOffsets[partition]!,
+          STORED_BATCHES,
+        )) {
           yield batches;
-          offset = batches.at(-1)!.nextOffset;
         }
       },
       isBeforeCut: ({ baseOffset }) => baseOffset < cutOffset,
@@ -151,9 +156,9 @@ export async function copyDelayedMessages(
 
 /** The last sequence number of each producer in a partition, by producer ID. */
 function lastSequences(cluster: Cluster, place: TopicPartition): Promise<Map<IntegerKey, number>> {
-  return toLeader(cluster, place, async (leader) => {
+  return cluster.retryingIn(place, async () => {
     const body = { topics: [{ name: place.topic, partitionIndexes: [place.partition] }] };
-    const found = (await cluster.toLeader(leader, [place], DESCRIBE_PRODUCERS, body)).topics[0]!.partitions[0]!;
+    const found = (await cluster.toLeaderOf(place, DESCRIBE_PRODUCERS, body)).topics[0]!.partitions[0]!;
     throwIfFailed(found, `DescribeProducers for ${partitionName(place)}`);
     return new Map(found.activeProducers.map(({ producerId, lastSequence }) => [integerKey(producerId), lastSequence]));
   });

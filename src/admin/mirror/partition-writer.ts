@@ -7,7 +7,6 @@ import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
 import { MIRROR_TRANSACTIONAL_IDS, type MirrorRequest, mirrorAppends } from '../../../protocol/samsa/mirror.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { groupByLeader } from '../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { deleteRecords } from '../partitions.ts';
 
@@ -100,11 +99,8 @@ export async function sendMirrorOperation(
   operation: MirrorRequest,
   records: Buffer = Buffer.alloc(0),
 ): Promise<number> {
-  const { byLeader, leaderless } = await groupByLeader(cluster, [partition]);
-  for (const error of leaderless.values()) throw error;
-  const [leader] = byLeader.keys();
   const [response] = await produce(
-    (api, body) => cluster.toLeader(leader!, [partition], api, body, { maxVersion: PRODUCE_BY_NAME_VERSION }),
+    (api, body) => cluster.toLeaderOf(partition, api, body, { maxVersion: PRODUCE_BY_NAME_VERSION }),
     { name: partition.topic, partitionData: [{ index: partition.partition, records }] },
     { transactionalId: MIRROR_TRANSACTIONAL_IDS[operation] },
   );

@@ -1,9 +1,10 @@
 /** Distinguishes a stopped producer from a slow one by the pauses between its recent writes (ADR 0094). */
+
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/consume/offsets.ts';
+import { readPart, STORED_BATCHES } from '../../client/consume/scan.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { fetchBatches } from '../copy/stored-batches.ts';
 
 /** Only writes that are this recent count, and no promotion waits longer than this after the last one. */
 export const RHYTHM_WINDOW_MS = 120_000;
@@ -27,7 +28,8 @@ export async function nextWriteExpectedByMs(
   for (const place of active.slice(0, MAX_PARTITIONS)) {
     const name = partitionName(place);
     const offset = Math.max(firstOffsets.get(name)!, endOffsets.get(name)! - MAX_OFFSETS);
-    for (const { isControl, producerId, maxTimestamp } of await fetchBatches(cluster, place, offset)) {
+    const { batches = [] } = await readPart(cluster, { ...place, offset }, STORED_BATCHES);
+    for (const { isControl, producerId, maxTimestamp } of batches) {
       if (isControl || maxTimestamp < sinceMs) continue;
       for (const key of [place.topic, `${place.topic} ${producerId}`]) {
         getOrInsert(writes, key, () => []).push(maxTimestamp);

@@ -1,6 +1,6 @@
 import { EARLIEST_LOCAL_TIMESTAMP, IsolationLevel } from '../../../protocol/constants.ts';
 import { ErrorCode, type KafkaError } from '../../../protocol/errors.ts';
-import { batches } from '../../../protocol/records/batch.ts';
+import { type BatchView, batches } from '../../../protocol/records/batch.ts';
 import { CorruptBatchError, verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -72,6 +72,8 @@ export interface FetchOptions {
   readonly wants?: ((batches: Buffer) => Promise<boolean>) | undefined;
   /** Whether to skip a record that is too large for an in-process client, instead of failing with MESSAGE_TOO_LARGE. */
   readonly skipsOversized?: boolean;
+  /** Whether to return the verified batches as they are stored, instead of their messages. */
+  readonly asStored?: boolean;
 }
 
 /** A record that `skipsOversized` has skipped. */
@@ -91,6 +93,8 @@ type FetchWait = Pick<FetchOptions, 'maxWaitMs' | 'signal'>;
 export interface FetchedPartition extends TopicPartition {
   readonly error: KafkaError | null;
   readonly messages: readonly ConsumedMessage[];
+  /** Only with `asStored`, and absent if nothing was fetched. */
+  readonly batches?: readonly BatchView[];
   /** The number of messages skipped by `FetchOptions.wants`. */
   readonly leftOut: number;
   /** Set if whole batches were skipped: the base offset of the first one, which can be below `fetchOffset`. */
@@ -290,10 +294,18 @@ async function sendFetch(cluster: Cluster, leader: number, options: FetchOptions
 async function withMessages(
   { position, abortedTransactions, endOffset, highWatermark }: PartitionResult,
   stored: Buffer,
-  { maxMessages = Number.POSITIVE_INFINITY, maxBytes = DEFAULT_MAX_BYTES, wants }: FetchOptions,
+  { maxMessages = Number.POSITIVE_INFINITY, maxBytes = DEFAULT_MAX_BYTES, wants, asStored }: FetchOptions,
   unpacker: Unpacker,
 ): Promise<FetchedPartition> {
   const { topic, partition } = position;
+  if (asStored === true) {
+    const found = [...batches(stored)].filter(({ nextOffset }) => nextOffset > position.offset);
+    return {
+      ...withoutMessages(position, null),
+      batches: found,
+      nextOffset: found.at(-1)?.nextOffset ?? position.offset,
+    };
+  }
 
   // Batches that need no decompression are filtered as a whole, so that a large one is not fetched again for each excerpt.
   const skippedFrom = wants !== undefined && stored.length <= 2 * maxBytes ? uncompressedFrom(stored) : undefined;

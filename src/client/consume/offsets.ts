@@ -1,11 +1,17 @@
 /** Looks up offsets by timestamp, and the start and end offsets of partitions. */
-import { CONSUMER_REPLICA_ID, EARLIEST_PENDING_UPLOAD_TIMESTAMP, IsolationLevel } from '../../../protocol/constants.ts';
+import {
+  CONSUMER_REPLICA_ID,
+  EARLIEST_PENDING_UPLOAD_TIMESTAMP,
+  EARLIEST_TIMESTAMP,
+  IsolationLevel,
+  LATEST_TIMESTAMP,
+} from '../../../protocol/constants.ts';
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { LIST_OFFSETS } from '../../../protocol/schema/02-list-offsets.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
-import { errorOf } from '../errors.ts';
+import { errorOf, noLeaderError } from '../errors.ts';
 
 /**
  * The highest ListOffsets version for ordinary lookups. Later versions only add a timeout for remote storage and
@@ -96,6 +102,39 @@ export async function listOffsetsOnce(
   return { found, timestamps, failure: worstOf(failures) };
 }
 
+/** One partition's offset at `timestamp`, without retries. */
+export async function offsetOf(
+  cluster: Cluster,
+  place: TopicPartition,
+  timestamp: number,
+  isolation?: Isolation,
+): Promise<number> {
+  return (await offsetsOf(cluster, [place], timestamp, isolation))[0]!;
+}
+
+/** The offsets at `timestamp`, in the order of `partitions`, without retries. Rejects if any lookup fails. */
+export async function offsetsOf(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  timestamp: number,
+  isolation?: Isolation,
+): Promise<number[]> {
+  const { found, failure } = await listOffsetsOnce(cluster, partitions, timestamp, isolation);
+  if (failure !== undefined) throw failure;
+  return partitions.map((each) => found.get(partitionName(each))!);
+}
+
+/** The start and end offset of each partition, without retries. */
+export async function boundsOf(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  isolation?: Isolation,
+): Promise<(readonly [start: number, end: number])[]> {
+  const starts = await offsetsOf(cluster, partitions, EARLIEST_TIMESTAMP, isolation);
+  const ends = await offsetsOf(cluster, partitions, LATEST_TIMESTAMP, isolation);
+  return starts.map((start, index) => [start, ends[index]!]);
+}
+
 /** Selects the error to report: the first non-retriable one, or the first one if all are retriable. */
 export function worstOf(failures: readonly unknown[]): unknown {
   return failures.find((each) => !isTransientFailure(each)) ?? failures[0];
@@ -141,9 +180,7 @@ export async function groupByLeader<T extends TopicPartition>(
     }
     const error = leader === undefined ? 'UNKNOWN_TOPIC_OR_PARTITION' : 'LEADER_NOT_AVAILABLE';
     if (leaderless.size < MAX_OWN_ERRORS) {
-      const name = partitionName(each);
-      const why = leader === undefined ? `there is no partition ${name}` : `${name} has no leader at the moment`;
-      leaderless.set(each, new KafkaError(error, why));
+      leaderless.set(each, noLeaderError(each, leader));
     } else {
       const why = `more than ${MAX_OWN_ERRORS} partitions do not exist or have no leader`;
       leaderless.set(

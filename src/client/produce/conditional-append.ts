@@ -5,7 +5,6 @@ import { buildBatch } from '../../../protocol/records/builder.ts';
 import { conditionalProducerId } from '../../../protocol/samsa/producer-ids.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
-import { groupByLeader } from '../consume/offsets.ts';
 import { throwIfFailed } from '../errors.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -24,12 +23,9 @@ export async function appendOnce(
   offset: number,
   records: readonly NewRecord[],
 ): Promise<number | undefined> {
-  const { byLeader, leaderless } = await groupByLeader(cluster, [place]);
-  const [leader] = byLeader.keys();
-  if (leader === undefined) throw leaderless.get(place);
   const batch = buildBatch(records, { producerId: conditionalProducerId(offset), producerEpoch: 0, baseSequence: 0 });
   const responses = await produce(
-    (api, body) => cluster.toLeader(leader, [place], api, body, { maxVersion: PRODUCE_BY_NAME_VERSION }),
+    (api, body) => cluster.toLeaderOf(place, api, body, { maxVersion: PRODUCE_BY_NAME_VERSION }),
     { name: place.topic, partitionData: [{ index: place.partition, records: batch }] },
     { timeoutMs: TIMEOUT_MS },
   );

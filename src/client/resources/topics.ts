@@ -85,3 +85,11 @@ export function ensureTopic(cluster: Cluster, topic: NewTopic): Promise<void> {
     throwIfFailed(await find(), what);
   });
 }
+
+/** A topic's metadata, or undefined if it does not exist. Does not retry. */
+export async function existingTopic(cluster: Cluster, name: string) {
+  const found = (await cluster.metadata([name])).topics[0]!;
+  if (found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return undefined;
+  throwIfFailed(found, `topic ${name}`);
+  return found;
+}

@@ -2,11 +2,12 @@
  * Writes to the schema registry's topic, a compacted topic with a single partition. Used by the registry and by
  * mirrors.
  */
+
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { countValues, MAX_RECORD_VALUES } from '../../common/json/untrusted-json.ts';
 import type { Cluster } from '../cluster.ts';
-import { type FetchedPartition, Fetcher } from '../consume/fetch.ts';
+import { scan } from '../consume/scan.ts';
 import { throwIfFailed } from '../errors.ts';
 import { type MessageHeaders, toRecord } from '../messages.ts';
 import { appendOnce } from '../produce/conditional-append.ts';
@@ -68,7 +69,8 @@ export async function createSchemasTopic(cluster: Cluster, name: string, extraCo
   if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created, `CreateTopics for ${name}`);
 }
 
-const FETCH_BYTES = 128 * 1024;
+/** The limit for one read of the registry's topic. */
+export const REGISTRY_READ = { maxBytes: 128 * 1024 };
 
 /**
  * Appends records only if no other writer has appended since the caller read the log (ADR 0055).
@@ -91,23 +93,13 @@ export async function appendAt(
   if (baseOffset === undefined) return false;
   // The leader acknowledges a duplicate batch with the original batch's offset, so read the log to see whose batch was
   // written.
-  for (let at = 0; at < records.length;) {
-    const { messages } = await readFrom(cluster, place, baseOffset + at);
-    if (messages.length === 0) return false;
+  let at = 0;
+  const end = baseOffset + records.length;
+  for await (const { messages } of scan(cluster, { ...place, offset: baseOffset }, end, REGISTRY_READ)) {
     for (const found of messages.slice(0, records.length - at)) {
       const { key, value } = records[at++]!;
       if (found.key?.toString() !== key || (found.value?.toString() ?? null) !== value) return false;
     }
   }
-  return true;
-}
-
-/**
- * Fetches records from an offset without waiting for new ones. The result may end in the middle of a batch. Rejects if
- * the partition returns an error.
- */
-export async function readFrom(cluster: Cluster, place: TopicPartition, offset: number): Promise<FetchedPartition> {
-  const [fetched] = await new Fetcher(cluster).fetch({ partitions: [{ ...place, offset }], maxBytes: FETCH_BYTES });
-  if (fetched!.error !== null) throw fetched!.error;
-  return fetched!;
+  return at === records.length;
 }

@@ -1,7 +1,8 @@
 /** Counts the unfinished jobs in one partition. Its lag also includes deleted records and transaction markers. */
+
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
-import { readAt } from './dead-letter-log.ts';
+import { readPart } from '../consume/scan.ts';
 import type { Deliveries } from './deliveries.ts';
 import type { Range } from './offset-ranges.ts';
 import type { ShareOffset } from './share-offsets.ts';
@@ -52,7 +53,9 @@ export async function backlogIn(
 
 /** The number of committed records in the range, or undefined if one read does not tell. */
 async function recordsFrom(cluster: Cluster, partition: TopicPartition, [offset, end]: Range) {
-  const read = await readAt(cluster, { ...partition, offset }, { isolation: 'read_committed' }).catch(() => undefined);
+  const read = await readPart(cluster, { ...partition, offset }, { isolation: 'read_committed' }).catch(
+    () => undefined,
+  );
   return read !== undefined && read.nextOffset >= end
     ? read.messages.filter((each) => each.offset < end).length
     : undefined;

@@ -3,13 +3,8 @@
  * or discarded (ADR 0099). The functions in this module do not retry after transient errors.
  */
 
-import {
-  ConfigResourceType,
-  EARLIEST_TIMESTAMP,
-  LATEST_TIMESTAMP,
-  MAX_TIMESTAMP,
-} from '../../../protocol/constants.ts';
-import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { ConfigResourceType, MAX_TIMESTAMP } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import {
   DLQ_HEADER_PREFIX,
   ERROR_HEADER,
@@ -22,13 +17,14 @@ import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { parseRecordJson } from '../../common/json/untrusted-json.ts';
 import { MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
-import { QUEUE_MAX_OBJECTS, tooLarge } from '../../common/records/unpacker.ts';
+import { tooLarge } from '../../common/records/unpacker.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
-import { type FetchedPartition, Fetcher, type FetchOptions, type Position } from '../consume/fetch.ts';
-import { type Isolation, listOffsetsOnce } from '../consume/offsets.ts';
-import { throwIfFailed } from '../errors.ts';
+import type { FetchedPartition, Position } from '../consume/fetch.ts';
+import { boundsOf, listOffsetsOnce } from '../consume/offsets.ts';
+import { readPart, scan } from '../consume/scan.ts';
 import { type ConsumedMessage, keptBytes, type Message } from '../messages.ts';
 import { describeConfigs } from '../resources/configs.ts';
+import { existingTopic } from '../resources/topics.ts';
 import { contains, merged, type Range, without } from './offset-ranges.ts';
 import { CONFIG_OF } from './queue-settings.ts';
 
@@ -98,29 +94,6 @@ export async function findLog(cluster: Cluster, queue: string, named?: string): 
     isReadCommitted: isolation === 'read_committed',
     startsAtEarliest: startAt === 'earliest',
   };
-}
-
-export async function existingTopic(cluster: Cluster, name: string) {
-  const found = (await cluster.metadata([name])).topics[0]!;
-  if (found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return undefined;
-  throwIfFailed(found, `topic ${name}`);
-  return found;
-}
-
-/** The start and end offset of each partition. */
-export async function boundsOf(
-  cluster: Cluster,
-  partitions: readonly TopicPartition[],
-  isolation?: Isolation,
-): Promise<Range[]> {
-  const at = async (timestamp: number): Promise<number[]> => {
-    const { found, failure } = await listOffsetsOnce(cluster, partitions, timestamp, isolation);
-    if (failure !== undefined) throw failure;
-    return partitions.map((each) => found.get(partitionName(each))!);
-  };
-  const starts = await at(EARLIEST_TIMESTAMP);
-  const ends = await at(LATEST_TIMESTAMP);
-  return starts.map((start, index) => [start, ends[index]!]);
 }
 
 /** The name of the compacted topic that tracks which dead letters have been retried or discarded. */
@@ -236,12 +209,8 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
 
   if (isForUpdate || (await existingTopic(cluster, state.topic)) !== undefined) {
     const [start, end] = (await boundsOf(cluster, [state], isForUpdate ? 'read_uncommitted' : 'read_committed'))[0]!;
-    for (let offset = start; offset < end;) {
-      const read = await readAt(
-        cluster,
-        { ...state, offset },
-        { isolation: 'read_committed', maxBytes: RESOLVED_READ_BYTES },
-      );
+    const options = { isolation: 'read_committed', maxBytes: RESOLVED_READ_BYTES } as const;
+    for await (const read of scan(cluster, { ...state, offset: start }, end, options)) {
       budget.spend(read.messages);
 
       for (const message of read.messages) {
@@ -262,7 +231,6 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
         states.delete(replaced);
         states.set(key, stateOf(message));
       }
-      offset = read.nextOffset;
     }
   }
 
@@ -310,13 +278,13 @@ export async function* chunksOf(cluster: Cluster, log: DeadLetterLog, wanted: Of
       const offset = left[0]![0];
       const maxMessages = Math.min(CHUNK_MESSAGES, left.at(-1)![1] - offset);
       const position = { topic, partition, offset };
-      const { messages, nextOffset, bytes } = await readAt(cluster, position, { maxMessages }).catch(
-        (failure: unknown) => standIn(queue, position, tooLarge(failure)),
+      const part = await readPart(cluster, position, { maxMessages }).catch((failure: unknown) =>
+        standIn(queue, position, tooLarge(failure)),
       );
-      const covered = without(left, [[nextOffset, Number.POSITIVE_INFINITY]]);
+      const covered = without(left, [[part.nextOffset, Number.POSITIVE_INFINITY]]);
       const isOwn = (each: ConsumedMessage) => dlqHeader(each, 'group', Buffer.byteLength(queue) + 1) === queue;
-      const letters = messages.filter((each) => contains(covered, each.offset) && isOwn(each));
-      yield { partition, covered, letters, bytes };
+      const letters = part.messages.filter((each) => contains(covered, each.offset) && isOwn(each));
+      yield { partition, covered, letters, bytes: decodedBytes(part) };
       left = without(left, covered);
     }
   }
@@ -358,28 +326,10 @@ export function headerOf(
   return headers.findLast(({ key }) => key === name)?.value?.toString('utf8', 0, maxBytes);
 }
 
-/**
- * Reads from an offset that is below the partition's end offset. Rejects with a retriable error if the offset is not
- * readable yet. If retention has deleted the offset, the result is empty and its next offset is the log start offset.
- * The result's `bytes` is the memory of the decoded messages, or of their batches if those are larger.
- */
-export async function readAt(
-  cluster: Cluster,
-  position: Position,
-  options: Pick<FetchOptions, 'isolation' | 'maxMessages' | 'maxBytes'>,
-): Promise<Pick<FetchedPartition, 'messages' | 'nextOffset' | 'bytes'>> {
-  await yieldInBroker(cluster);
-  const limits = { maxObjects: QUEUE_MAX_OBJECTS, ...options };
-  const [read] = await new Fetcher(cluster).fetch({ partitions: [position], ...limits });
-  if (read?.error?.error === 'OFFSET_OUT_OF_RANGE') {
-    const [start] = (await boundsOf(cluster, [position]))[0]!;
-    if (start > position.offset) return { messages: [], nextOffset: start, bytes: 0 };
-  }
-  if (read?.error) throw read.error;
-  if (read !== undefined && read.nextOffset > position.offset) {
-    const decodedBytes = read.messages.reduce((sum, message) => sum + keptBytes(message), 0);
-    return { ...read, bytes: Math.max(read.bytes, decodedBytes) };
-  }
-  const where = `offset ${position.offset} of ${partitionName(position)}`;
-  throw new KafkaError('OFFSET_NOT_AVAILABLE', `${where} is not readable yet; a transaction may be open`);
+/** The memory of a part's decoded messages, or of their batches if those are larger. */
+export function decodedBytes({ messages, bytes }: Pick<FetchedPartition, 'messages' | 'bytes'>): number {
+  return Math.max(
+    bytes,
+    messages.reduce((sum, message) => sum + keptBytes(message), 0),
+  );
 }

@@ -1,4 +1,5 @@
 /** Lists, counts, retries and discards the dead letters of a queue (KIP-1191, ADR 0099). */
+
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { crc32c } from '../../../protocol/records/crc32c.ts';
@@ -12,23 +13,23 @@ import type { Clock } from '../../common/platform/clock.ts';
 import { shellCommand } from '../../common/text/wording.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
 import type { Position } from '../consume/fetch.ts';
+import { boundsOf } from '../consume/offsets.ts';
+import { readPart } from '../consume/scan.ts';
 import { requestError } from '../errors.ts';
 import { type ConsumedMessage, type Message, messageBytes } from '../messages.ts';
-import { ensureTopic } from '../resources/topics.ts';
+import { ensureTopic, existingTopic } from '../resources/topics.ts';
 import { isLedBySamsa } from '../samsa/scheduling.ts';
 import { TransactionalProducer } from '../transactions/transactional-producer.ts';
 import {
-  boundsOf,
   type Chunk,
   chunksOf,
   type DeadLetterLog,
+  decodedBytes,
   dlqHeader,
-  existingTopic,
   findLog,
   headerOf,
   isStandIn,
   type Offsets,
-  readAt,
   readResolved,
   resolvedRecord,
   resolvedTopicOf,
@@ -129,7 +130,7 @@ export function deadLetterPage(
     if (earlierPages === undefined && after !== undefined) {
       const before: Range = [last.offset - TWIN_DISTANCE, last.offset + 1];
       const nearby = all.map((ranges, partition) => (partition === last.partition ? within(ranges, [before]) : []));
-      await scan(cluster, log, nearby, (letter) => firsts.of(letter));
+      await visitLetters(cluster, log, nearby, (letter) => firsts.of(letter));
     }
 
     const originals = new Originals(cluster, queue);
@@ -211,7 +212,7 @@ export async function countSelected(
 async function countAt(cluster: Cluster, log: DeadLetterLog, offsets: Offsets) {
   const firsts = new FirstLetters();
   let count = 0;
-  const unread = await scan(cluster, log, offsets, (letter) => {
+  const unread = await visitLetters(cluster, log, offsets, (letter) => {
     if (!firsts.isRepeat(letter)) count++;
   });
   return { count: count + unread, isExact: unread === 0 };
@@ -483,7 +484,7 @@ async function withTwins(cluster: Cluster, log: DeadLetterLog, open: Offsets, wa
 
   const firsts = new FirstLetters();
   const found: { readonly partition: number; readonly offset: number; readonly job: string }[] = [];
-  await scan(cluster, log, nearby, (letter) =>
+  await visitLetters(cluster, log, nearby, (letter) =>
     found.push({ partition: letter.partition, offset: letter.offset, job: firsts.of(letter) }),
   );
 
@@ -497,7 +498,7 @@ async function withTwins(cluster: Cluster, log: DeadLetterLog, open: Offsets, wa
 }
 
 /** Passes on the letters at these offsets until one `Budget` is spent. Returns the number of offsets left unread. */
-async function scan(
+async function visitLetters(
   cluster: Cluster,
   log: DeadLetterLog,
   wanted: Offsets,
@@ -573,9 +574,9 @@ class Originals {
     if (hasCopy(letter) && !(await this.#mayCopyFrom(origin.topic))) return undefined;
     const bounds = await this.#boundsOf(origin);
     if (bounds === undefined || !contains([bounds], origin.offset)) return undefined;
-    const { messages, bytes } = await readAt(this.#cluster, origin, { maxMessages: 1 });
-    this.bytes += bytes;
-    const original = messages.find(({ offset }) => offset === origin.offset);
+    const part = await readPart(this.#cluster, origin, { maxMessages: 1 });
+    this.bytes += decodedBytes(part);
+    const original = part.messages.find(({ offset }) => offset === origin.offset);
     if (original === undefined) return undefined;
     // The topic may have been recreated and hold a different message at that offset.
     if (hasCopy(letter)) {

@@ -6,10 +6,10 @@ import { COPY_DEAD_LETTERS } from '../../../protocol/samsa/queues.ts';
 import { RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import type { Cluster } from '../cluster.ts';
+import { boundsOf } from '../consume/offsets.ts';
 import { throwIfFailed } from '../errors.ts';
 import { alterConfigs } from '../resources/configs.ts';
 import { listFeatures } from '../resources/features.ts';
-import { boundsOf } from './dead-letter-log.ts';
 import {
   BACKOFF_MODE,
   CONFIG_OF,

@@ -1,15 +1,17 @@
 /** Counts the messages of a queue by state, for the queue API, the CLI, the HTTP API and the console. */
+
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
+import { boundsOf } from '../consume/offsets.ts';
 import type { Member } from '../groups/descriptions.ts';
 import { findGroup } from '../groups/groups.ts';
 import { describeConfigs } from '../resources/configs.ts';
 import { totalOf } from '../resources/log-dirs.ts';
+import { existingTopic } from '../resources/topics.ts';
 import { scheduledCount } from '../samsa/scheduling.ts';
 import { type Backlog, backlogIn } from './backlog.ts';
-import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import {
   type Deliveries,

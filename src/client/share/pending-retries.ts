@@ -2,13 +2,14 @@
  * Lists the failed jobs that a queue has copied for its retry topic (ADR 0098). The partition leaders do not report
  * them, because the originals are complete and the copies have not failed.
  */
+
 import { retryOriginOf } from '../../../protocol/samsa/retry-origin.ts';
 import { DESCRIBE_DELAYED_MESSAGES } from '../../../protocol/samsa/schema/describe-delayed-messages.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
+import { readPart } from '../consume/scan.ts';
 import { fromBrokers } from '../samsa/reports.ts';
 import { sendIfSupported } from '../samsa/send.ts';
-import { readAt } from './dead-letter-log.ts';
 import { type Deliveries, deliveriesOf, unknown } from './deliveries.ts';
 import type { QueueCounts } from './job-counts.ts';
 import { retryTopicOf } from './retry-topic.ts';
@@ -59,9 +60,9 @@ async function dueRetries(cluster: Cluster, queue: string, counted: TopicPartiti
   const leader = asked === undefined ? known : asked.get(partitionName(place));
   if (leader === undefined) return [];
 
-  let read = await readAt(cluster, { ...place, offset: Math.max(0, leader.startOffset) }, READ_LIMITS);
+  let read = await readPart(cluster, { ...place, offset: Math.max(0, leader.startOffset) }, READ_LIMITS);
   // The read may have begun below the log start offset, or at a transaction marker.
-  if (read.messages.length === 0) read = await readAt(cluster, { ...place, offset: read.nextOffset }, READ_LIMITS);
+  if (read.messages.length === 0) read = await readPart(cluster, { ...place, offset: read.nextOffset }, READ_LIMITS);
 
   // A copy that has a state is either complete, or has failed again and is reported by the leader.
   const hasState = (offset: number): boolean =>

@@ -1,4 +1,5 @@
 /** Manages a queue's retry topic, which holds the messages that are to be redelivered to that queue only (ADR 0098). */
+
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -13,8 +14,7 @@ import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
 import { describeConfigs } from '../resources/configs.ts';
-import { deleteTopics, ensureTopic } from '../resources/topics.ts';
-import { existingTopic } from './dead-letter-log.ts';
+import { deleteTopics, ensureTopic, existingTopic } from '../resources/topics.ts';
 import { FIT_KEYS, fitExistingTopic, ifTopicDenied, jobRetention } from './job-retention.ts';
 import { alterShareOffsets, shareOffsets } from './share-offsets.ts';
 

@@ -10,7 +10,7 @@ import { OBJECT_BYTES } from './scan-budget.ts';
 
 /** An uncompressed batch up to this size is read in full, without first extracting the requested records from it. */
 const HARMLESS_BYTES = 16 * 1024;
-/** The `maxObjects` of a queue's reads. A broker copies the records and headers of one such read in one step. */
+/** The `maxObjects` of a queue's reads and of scans. A broker copies the records and headers of one such read in one step. */
 export const QUEUE_MAX_OBJECTS = 8192;
 /**
  * A read stops after this many oversized records, because finding each one may have required decompressing a gigabyte

@@ -1,9 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { readPart } from '../../../src/client/consume/scan.ts';
 import { keptBytes } from '../../../src/client/messages.ts';
 import * as configs from '../../../src/client/resources/configs.ts';
-import { readAt, readResolved } from '../../../src/client/share/dead-letter-log.ts';
+import { decodedBytes, readResolved } from '../../../src/client/share/dead-letter-log.ts';
 import { deadLetterPage, listDeadLetters } from '../../../src/client/share/dead-letters.ts';
 import { jobRetention } from '../../../src/client/share/job-retention.ts';
 import { Lock } from '../../../src/client/share/lock.ts';
@@ -322,9 +323,9 @@ test('a page of dead letters ends when looking up their originals takes long', a
 });
 
 test("one read of a queue's retry or dead-letter topic decodes about 8,000 headers", async () => {
-  const read = await readAt(await withHeavyLetters(), { topic: 'dlq.t', partition: 0, offset: 0 }, {});
+  const read = await readPart(await withHeavyLetters(), { topic: 'dlq.t', partition: 0, offset: 0 }, {});
   expect([read.messages.length, read.nextOffset]).toEqual([1, 1]);
-  expect(read.bytes).toBeGreaterThan(2_000_000);
+  expect(decodedBytes(read)).toBeGreaterThan(2_000_000);
 });
 
 test('the event loop runs while resolved dead letters are compared with each partition', async () => {

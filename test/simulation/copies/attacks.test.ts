@@ -23,7 +23,6 @@ import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup, topicsOfLocalQueues } from '../../../src/admin/copy/group-configs.ts';
 import { clampedTo, readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { findPending } from '../../../src/admin/copy/pending-messages.ts';
-import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
 import { MetadataSync } from '../../../src/admin/mirror/metadata-sync.ts';
 import { createMirrorTopic, promoteTopics } from '../../../src/admin/mirror/mirror-topics.ts';
 import { describeMirror, promoteMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
@@ -34,6 +33,7 @@ import { decodeCopy, schedulerRecordSerde } from '../../../src/broker/scheduler/
 import { Usage } from '../../../src/broker/scheduler/usage.ts';
 import * as deliveries from '../../../src/broker/share/deliveries.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
+import { readPart, STORED_BATCHES } from '../../../src/client/consume/scan.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
 import { alterConfigs } from '../../../src/client/resources/configs.ts';
@@ -577,7 +577,8 @@ it("a writer that uses the scheduler's producer ID with a higher epoch does not 
   };
   const place = { topic: 'a', partition: 0 };
   await schedule();
-  const { producerId } = (await world.finish(fetchBatches(cluster, place, 0))).at(-1)!;
+  const { batches } = await world.finish(readPart(cluster, { ...place, offset: 0 }, STORED_BATCHES));
+  const { producerId } = batches!.at(-1)!;
   const records = buildBatch([EMPTY], { producerId, producerEpoch: 1, baseSequence: 0 });
   const topicData = [{ name: 'a', partitionData: [{ index: 0, records }] }];
   await world.finish((await world.finish(cluster.any())).send(api.produce, { acks: -1, topicData }, { maxVersion: 9 }));

@@ -1,4 +1,5 @@
 /** What a restore or a mirror does when compaction or a deletion has changed the history that it reads. */
+
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
@@ -11,11 +12,11 @@ import { takeBackup } from '../../../src/admin/backup/backup.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup } from '../../../src/admin/copy/group-configs.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
-import { fetchBatches } from '../../../src/admin/copy/stored-batches.ts';
 import { describeMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
 import * as offsetRecords from '../../../src/broker/coordinator/group/group-records.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
+import { readPart, STORED_BATCHES } from '../../../src/client/consume/scan.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import type { Message } from '../../../src/client/messages.ts';
 import { Producer } from '../../../src/client/produce/producer.ts';
@@ -109,7 +110,9 @@ it.each([
   spy.mockRestore();
   if (warnings.length > 0) return;
   await world.restore(fresh);
-  const batches = await world.finish(fetchBatches(fresh.cluster, { topic: 'orders', partition: 0 }, 0));
+  const { batches = [] } = await world.finish(
+    readPart(fresh.cluster, { topic: 'orders', partition: 0, offset: 0 }, STORED_BATCHES),
+  );
   expect(batches.flatMap((batch) => [...records(batch)]).at(-1)).toMatchObject({ offset: 4, key: Buffer.from('a') });
 });
 
@@ -158,7 +161,9 @@ it('a backup keeps delayed messages that are delivered and compacted away before
   expect((await world.backUp(old)).warnings).toEqual([]);
   await world.restore(fresh);
   await world.run(5000);
-  const batches = await world.finish(fetchBatches(fresh.cluster, { topic: 'orders', partition: 0 }, 0));
+  const { batches = [] } = await world.finish(
+    readPart(fresh.cluster, { topic: 'orders', partition: 0, offset: 0 }, STORED_BATCHES),
+  );
   expect(batches.flatMap((batch) => [...records(batch)]).map(({ value }) => `${value}`)).toEqual(['due']);
 });
 
@@ -259,7 +264,9 @@ it.each(['before its deletion', 'after its deletion', 'before a gap', 'before a 
     expect((await world.restore(fresh, { topics: ['orders'], atMs })).delayedMessages).toBe(hasAdded ? 3 : 2);
     await world.run(5000);
     expect(await world.finish(scheduledCount(fresh.cluster, ['orders']))).toBe(hasAdded ? 2 : 1);
-    const batches = await world.finish(fetchBatches(fresh.cluster, { topic: 'orders', partition: 0 }, 0));
+    const { batches = [] } = await world.finish(
+      readPart(fresh.cluster, { topic: 'orders', partition: 0, offset: 0 }, STORED_BATCHES),
+    );
     expect(batches.flatMap((batch) => [...records(batch)]).map(({ value }) => `${value}`)).toEqual(['plain', 'soon']);
   },
 );

@@ -1,14 +1,16 @@
 /** Stores the retries of failed jobs in the scheduler, and finds those whose write had an unknown outcome (ADR 0098). */
+
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, type NewRecord } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import { RETRY_ID_HEADER, retryTopicOf } from '../../../../protocol/samsa/scheduling.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
-import { boundsOf, headerOf, readAt } from '../../../client/share/dead-letter-log.ts';
+import { boundsOf } from '../../../client/consume/offsets.ts';
+import { scan } from '../../../client/consume/scan.ts';
+import { headerOf } from '../../../client/share/dead-letter-log.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { inlineRecords } from '../../../common/records/inline.ts';
-import { tooLarge } from '../../../common/records/unpacker.ts';
 import { validateForLeader } from '../../log/appends/batch-validator.ts';
 import { checkRecords } from '../../log/appends/record-check.ts';
 import { MAX_SCHEDULED_HEADERS, splitScheduled } from '../../log/appends/scheduled-records.ts';
@@ -155,11 +157,10 @@ async function removeDelivered(
   ids: Set<string>,
 ): Promise<void> {
   const [start, end] = (await boundsOf(cluster, [topicPartition]))[0]!;
-  for (let offset = Math.max(start, fromOffset); offset < end && ids.size > 0;) {
-    const read = await readAt(cluster, { ...topicPartition, offset }, {}).catch(tooLarge);
-    for (const message of read instanceof KafkaError ? [] : read.messages) {
-      ids.delete(headerOf(message, RETRY_ID_HEADER) ?? '');
-    }
-    offset = read instanceof KafkaError ? offset + 1 : read.nextOffset;
+  const from = { ...topicPartition, offset: Math.max(start, fromOffset) };
+  if (ids.size === 0) return;
+  for await (const { messages } of scan(cluster, from, end, { skipsOversized: true })) {
+    for (const message of messages) ids.delete(headerOf(message, RETRY_ID_HEADER) ?? '');
+    if (ids.size === 0) return;
   }
 }

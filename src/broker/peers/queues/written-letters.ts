@@ -4,7 +4,6 @@ import { SOURCE_HEADER } from '../../../../protocol/samsa/dead-letters.ts';
 import { LIST_OFFSETS } from '../../../../protocol/schema/02-list-offsets.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
-import { groupByLeader } from '../../../client/consume/offsets.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
 import { chunksOf, dlqHeader, findLog, headerOf } from '../../../client/share/dead-letter-log.ts';
 import { contains, merged, type Range } from '../../../client/share/offset-ranges.ts';
@@ -54,12 +53,9 @@ async function searchBackwards(cluster: Cluster, { queue, target, source, partit
 
 /** Unlike the high watermark, this includes letters that are still being replicated. Reading those fails until then. */
 async function logEndOf(cluster: Cluster, target: TopicPartition): Promise<number> {
-  const { byLeader, leaderless } = await groupByLeader(cluster, [target]);
-  for (const error of leaderless.values()) throw error;
-  const [leader] = byLeader.keys();
   const partitions = [{ partitionIndex: target.partition, timestamp: BigInt(LATEST_TIMESTAMP) }];
   const body = { replicaId: DEBUGGING_REPLICA_ID, topics: [{ name: target.topic, partitions }] };
-  const response = (await cluster.toLeader(leader!, [target], LIST_OFFSETS, body)).topics[0]!.partitions[0]!;
+  const response = (await cluster.toLeaderOf(target, LIST_OFFSETS, body)).topics[0]!.partitions[0]!;
   throwIfFailed(response, partitionName(target));
   return response.offset;
 }

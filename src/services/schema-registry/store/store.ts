@@ -1,9 +1,10 @@
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
-import { listOffsetsOnce } from '../../../client/consume/offsets.ts';
-import { appendAt, createSchemasTopic, readFrom } from '../../../client/schemas/schemas-topic.ts';
+import { offsetOf } from '../../../client/consume/offsets.ts';
+import { readPart } from '../../../client/consume/scan.ts';
+import { appendAt, createSchemasTopic, REGISTRY_READ } from '../../../client/schemas/schemas-topic.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { MAX_KEY_LENGTH } from '../../../common/collections/safe-keys.ts';
@@ -153,7 +154,7 @@ export class SchemaStore {
     const knownOffset = this.#copy?.offset ?? 0;
     // Use ListOffsets to get the end offset. Unlike Fetch, it returns an error rather than a stale offset while a new
     // leader's high watermark is catching up (KIP-207).
-    const end = await this.#offset(cluster, LATEST_TIMESTAMP);
+    const end = await offsetOf(cluster, this.#place, LATEST_TIMESTAMP);
     // The topic may have been recreated, or have lost records in an unclean leader election.
     if (known !== undefined && (known.topicId !== topicId || end < knownOffset)) this.#drop(known);
     return end;
@@ -200,7 +201,7 @@ export class SchemaStore {
       throw new KafkaError('MESSAGE_TOO_LARGE', this.#tooLarge.message);
     }
     const load = async (): Promise<void> => {
-      const offset = await this.#offset(cluster, EARLIEST_TIMESTAMP);
+      const offset = await offsetOf(cluster, this.#place, EARLIEST_TIMESTAMP);
       const budget = new RegistryBudget(this.#maxBytes);
       const copy = { topicId, state: new RegistryState(), budget, offset, isChecked: false };
       while (copy.offset < end) await this.#readMore(cluster, copy, true);
@@ -223,14 +224,15 @@ export class SchemaStore {
    */
   async #readMore(cluster: Cluster, copy: Copy, allowsGaps: boolean): Promise<boolean> {
     const { offset } = copy;
-    const { messages, nextOffset } = await readFrom(cluster, this.#place, offset).catch((cause: unknown) => {
+    const position = { ...this.#place, offset };
+    const { messages, nextOffset } = await readPart(cluster, position, REGISTRY_READ).catch((cause: unknown) => {
       if (!(cause instanceof KafkaError && cause.error === 'MESSAGE_TOO_LARGE')) throw cause;
       // Drop the advice after the semicolon, which tells a consumer to skip the record.
       const why = `the registry cannot read ${this.#place.topic}: ${cause.message.split(';')[0]}`;
       const advice = "Raise that limit, or write a tombstone for the record's key and wait for compaction";
       throw new KafkaError(cause.error, `${why}. ${advice}`, { cause });
     });
-    if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', 'the new leader is catching up');
+
     await this.#timeBudget.slices().pause();
     // A concurrent caller has already applied these records.
     if (copy.offset !== offset) return true;
@@ -248,12 +250,6 @@ export class SchemaStore {
     }
     copy.offset = nextOffset;
     return true;
-  }
-
-  async #offset(cluster: Cluster, timestamp: number): Promise<number> {
-    const { found, failure } = await listOffsetsOnce(cluster, [this.#place], timestamp);
-    if (failure !== undefined) throw failure;
-    return found.get(partitionName(this.#place))!;
   }
 }
 
