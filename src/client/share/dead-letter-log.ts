@@ -17,7 +17,7 @@ import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { parseRecordJson } from '../../common/json/untrusted-json.ts';
 import { MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
 import { ScanBudget } from '../../common/records/scan-budget.ts';
-import { tooLarge } from '../../common/records/unpacker.ts';
+import { QUEUE_MAX_OBJECTS, tooLarge } from '../../common/records/unpacker.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
 import type { FetchedPartition, Position } from '../consume/fetch.ts';
 import { boundsOf, listOffsetsOnce } from '../consume/offsets.ts';
@@ -33,6 +33,7 @@ import { CONFIG_OF } from './queue-settings.ts';
  * transaction size.
  */
 const CHUNK_MESSAGES = 500;
+const CHUNK_BYTES = 1024 ** 2;
 /** Compaction keeps the topic of resolved dead letters far smaller than this. */
 const MAX_RESOLVED_BYTES = 64 * 1024 ** 2;
 const RESOLVED_READ_BYTES = 4 * 1024 ** 2;
@@ -270,15 +271,24 @@ export async function unresolved(
   return wanted.map((ranges, partition) => without(ranges, resolved[partition]!));
 }
 
-/** Reads the records at the given offsets in ascending order. The offsets must be within the bounds of the log. */
-export async function* chunksOf(cluster: Cluster, log: DeadLetterLog, wanted: Offsets): AsyncGenerator<Chunk> {
+/**
+ * Reads the records at the given offsets in ascending order. The offsets must be within the bounds of the log.
+ * @param scale multiplies the limits of a chunk
+ */
+export async function* chunksOf(
+  cluster: Cluster,
+  log: DeadLetterLog,
+  wanted: Offsets,
+  scale = 1,
+): AsyncGenerator<Chunk> {
   const { topic, queue } = log;
+  const limits = { maxBytes: scale * CHUNK_BYTES, maxObjects: scale * QUEUE_MAX_OBJECTS };
   for (let [partition, left] of wanted.entries()) {
     while (left.length > 0) {
       const offset = left[0]![0];
-      const maxMessages = Math.min(CHUNK_MESSAGES, left.at(-1)![1] - offset);
+      const maxMessages = Math.min(scale * CHUNK_MESSAGES, left.at(-1)![1] - offset);
       const position = { topic, partition, offset };
-      const part = await readPart(cluster, position, { maxMessages }).catch((failure: unknown) =>
+      const part = await readPart(cluster, position, { ...limits, maxMessages }).catch((failure: unknown) =>
         standIn(queue, position, tooLarge(failure)),
       );
       const covered = without(left, [[part.nextOffset, Number.POSITIVE_INFINITY]]);

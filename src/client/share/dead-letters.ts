@@ -8,7 +8,7 @@ import { LARGE_JOB_BYTES } from '../../../protocol/samsa/queues.ts';
 import { DESCRIBE_ACLS } from '../../../protocol/schema/29-describe-acls.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../../common/async/retry.ts';
-import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { getOrInsert, memoize } from '../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { shellCommand } from '../../common/text/wording.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
@@ -48,6 +48,8 @@ const MAX_SCANNED_OFFSETS = 5000;
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
 /** A client with a process of its own delays nobody else, so it reads this many times as much to count exactly. */
 const OWN_PROCESS_SCALE = 16;
+/** It also uses larger transactions. Their 4 MiB must still be written within the transaction timeout on a slow link. */
+const OWN_PROCESS_CHUNK_SCALE = 4;
 /** Limits the time for one count or page, because each read may decompress a large batch for one small record. */
 const MAX_SCAN_MS = 5000;
 /**
@@ -332,9 +334,10 @@ class Resolution {
       const open = await unresolved(cluster, log);
       return wanted === undefined ? preceding(open, ends) : withTwins(cluster, log, open, wanted);
     });
+    const scale = cluster.ports.timeBudget === undefined ? OWN_PROCESS_CHUNK_SCALE : 1;
     while (left.some((ranges) => ranges.length > 0)) {
       this.#signal?.throwIfAborted();
-      const chunk: Chunk = (await cluster.retrying(() => chunksOf(cluster, log, left).next())).value;
+      const chunk: Chunk = (await cluster.retrying(() => chunksOf(cluster, log, left, scale).next())).value;
       const { partition, letters } = chunk;
       const covered = await this.#resolve(chunk);
       for (const [start, end] of places === undefined ? [] : without(covered, rangesOf(letters))) {
@@ -463,7 +466,7 @@ class FirstLetters {
   of(letter: ConsumedMessage): string {
     // Without the job's timestamp, it cannot be told from one at the same offset of a recreated topic.
     if (!isComplete(letter) || originOf(letter).offset < 0) return idOf(letter);
-    const { topic, partition, offset, timestamp, value } = describe(letter, undefined).message;
+    const { topic, partition, offset, timestamp, value } = copyIn(letter).message;
     const job = `${topic.slice(0, 249)} ${partition} ${offset} ${timestamp} ${value && crc32c(value)}`;
     const first = getOrInsert(this.#idByJob, job, () => idOf(letter));
     if (this.#idByJob.size > MAX_REMEMBERED_JOBS) this.#idByJob.delete(this.#idByJob.keys().next().value!);
@@ -605,7 +608,7 @@ class Originals {
     const mayRead = isComplete(letter) || (await this.#mayCopyFrom(origin.topic));
     const original = mayRead ? await this.of(letter) : undefined;
     const hasHeaders = original !== undefined || isComplete(letter);
-    if (hasHeaders || hasCopy(letter)) return { message: describe(letter, original).message, hasHeaders };
+    if (hasHeaders || hasCopy(letter)) return { message: jobOf(letter, original).message, hasHeaders };
     if (mayRead) return 'has no copy of its message, and the original was deleted, so it can only be discarded';
     await prepare();
     return (
@@ -660,15 +663,22 @@ async function mayHaveAuthorizer(cluster: Cluster): Promise<boolean> {
   return errorCode !== ErrorCode.SECURITY_DISABLED;
 }
 
+/** The job according to the letter's own copy. Decoding headers is the main cost of a retry, so it is done once. */
+const copyIn = memoize((letter: ConsumedMessage) =>
+  fromRetry({
+    ...letter,
+    ...originOf(letter),
+    timestamp: integerOf(headerOf(letter, TIMESTAMP_HEADER)) ?? letter.timestamp,
+    headers: letter.headers.filter((header) => !isDeadLetterHeader(header)),
+  }),
+);
+
+function jobOf(letter: ConsumedMessage, original: ConsumedMessage | undefined): ReturnType<typeof fromRetry> {
+  return original === undefined ? copyIn(letter) : fromRetry(original);
+}
+
 function describe(letter: ConsumedMessage, original: ConsumedMessage | undefined): StoredDeadLetter {
-  const { message, deliveries } = fromRetry(
-    original ?? {
-      ...letter,
-      ...originOf(letter),
-      timestamp: integerOf(headerOf(letter, TIMESTAMP_HEADER)) ?? letter.timestamp,
-      headers: letter.headers.filter((header) => !isDeadLetterHeader(header)),
-    },
-  );
+  const { message, deliveries } = jobOf(letter, original);
   return {
     id: idOf(letter),
     message,
@@ -679,10 +689,10 @@ function describe(letter: ConsumedMessage, original: ConsumedMessage | undefined
 }
 
 /** The position of the record that was dead-lettered. That record may be in the queue's retry topic. */
-function originOf(letter: ConsumedMessage): Position {
+const originOf = memoize((letter: ConsumedMessage): Position => {
   const [partition = -1, offset = -1] = ['partition', 'offset'].map((name) => integerOf(dlqHeader(letter, name)));
   return { topic: dlqHeader(letter, 'topic') ?? '', partition, offset };
-}
+});
 
 function integerOf(text: string | undefined): number | undefined {
   return /^-?\d{1,15}$/.test(text ?? '') ? Number(text) : undefined;
@@ -690,7 +700,7 @@ function integerOf(text: string | undefined): number | undefined {
 
 /** Whether the dead letter contains the key, value, headers and timestamp of the original message. */
 function isComplete(letter: ConsumedMessage): boolean {
-  return headerOf(letter, TIMESTAMP_HEADER) !== undefined;
+  return letter.headers.some(({ key, value }) => key === TIMESTAMP_HEADER && value !== null);
 }
 
 function hasCopy({ key, value }: ConsumedMessage): boolean {
