@@ -1,17 +1,17 @@
 /** The logic behind `samsa cluster balance`, and the helpers it shares with node removal and replacement. */
 
 import type { Finding } from '../../protocol/samsa/broker-reports.ts';
-import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { suggest } from '../common/text/advice.ts';
 import { count } from '../common/text/wording.ts';
 import type { Layout, Move } from './balancer/layout.ts';
 import { planBalance } from './balancer/plan.ts';
-import { bytesOf, sharesOf } from './balancer/shares.ts';
+import { sharesOf } from './balancer/shares.ts';
 import { newPlan, type Pins, type Run } from './changes/change.ts';
 import { layoutSteps, pinnedMoves, pinsOfMoves, targetsOf, warningsOf, withCleanup } from './changes/moves.ts';
 import { planned, readLayout, sampleLayout } from './layout.ts';
-import { awaitReassignments, DroppedReassignmentsError, executeReassignments, type Transfer } from './reassignments.ts';
+import { awaitEarlierReassignments, DroppedReassignmentsError, executeReassignments } from './reassignments.ts';
 
 /**
  * The maximum number of planning rounds. The operation fails if this many plans in a row each contained a move that was
@@ -61,7 +61,7 @@ export function prepareBalance(cluster: Cluster, request: BalanceRequest, pins: 
       if (previewed === undefined) return detailsOf(await balanceCluster(cluster, options));
 
       await awaitEarlierReassignments(cluster, options);
-      await runReassignments(cluster, previewed.moves, options);
+      await executeReassignments(cluster, previewed.moves, options);
       return detailsOf(previewed);
     },
   };
@@ -134,59 +134,11 @@ export async function planAndMove(
     onEvent({ type: 'plan', moves: next.moves });
     for (const finding of next.findings) onEvent({ type: 'finding', finding });
     try {
-      await runReassignments(cluster, next.moves, options);
+      await executeReassignments(cluster, next.moves, options);
       return next;
     } catch (failure) {
       if (!(failure instanceof DroppedReassignmentsError) || plans === MAX_PLANS) throw failure;
       onEvent({ type: 'finding', finding: { status: 'warning', text: `${failure.message}; planning again` } });
     }
   }
-}
-
-/** Waits until none of the selected partitions is being reassigned. Returns whether it had to wait. */
-export async function awaitEarlierReassignments(
-  cluster: Cluster,
-  { signal, onEvent }: RunOptions,
-  isChosen?: (each: TopicPartition) => boolean,
-): Promise<boolean> {
-  let hasWaited = false;
-  const onWait = (left: number): void => {
-    hasWaited = true;
-    onEvent({
-      type: 'step',
-      text: `waiting for ${count(left, 'earlier move')}; \`samsa cluster moves cancel\` cancels them`,
-    });
-  };
-  await awaitReassignments(cluster, signal, onWait, isChosen);
-  return hasWaited;
-}
-
-/** Runs `executeReassignments` and emits progress events. */
-export function runReassignments(
-  cluster: Cluster,
-  moves: readonly Transfer[],
-  { bytesPerSecond, signal, onEvent, mayResize = false }: RunOptions & { readonly mayResize?: boolean },
-): Promise<void> {
-  let done: readonly Transfer[] = [];
-  const onCopying = (copied: number): void =>
-    onEvent({
-      type: 'progress',
-      done: done.length,
-      moves: moves.length,
-      copiedBytes: bytesOf(done) + copied,
-      bytes: bytesOf(moves),
-    });
-  const onProgress = (all: typeof done): void => {
-    done = all;
-    onCopying(0);
-  };
-  if (moves.length > 0) onCopying(0);
-  const onStep = asSteps(onEvent);
-  const listeners = { onProgress, onCopying, onRemoved: onStep, onOtherRate: onStep };
-  return executeReassignments(cluster, moves, { bytesPerSecond, signal, mayResize, ...listeners });
-}
-
-/** Returns a function that emits each line as a step of the operation. */
-export function asSteps(onEvent: RunOptions['onEvent']): (text: string) => void {
-  return (text) => onEvent({ type: 'step', text });
 }

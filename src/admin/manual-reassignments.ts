@@ -1,18 +1,24 @@
 /** Validates, starts, describes and cancels operator-specified reassignments. */
+
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { ALTER_REPLICA_LOG_DIRS } from '../../protocol/schema/34-alter-replica-log-dirs.ts';
 import { comparePartitions, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { MissingTopicError, throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir, sizesIn } from '../client/resources/log-dirs.ts';
-import { asSteps, awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
+import type { RunOptions } from './balance.ts';
 import { newPlan, type Run } from './changes/change.ts';
 import { moveSteps, replicaLosses, targetsOf, withCleanup } from './changes/moves.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';
 import { lastCopyCheck } from './last-copies.ts';
 import { readLayout } from './layout.ts';
 import { removeLeftoverThrottles, removeReassignmentThrottles } from './reassignment-throttles.ts';
-import { cancelReassignments, type Transfer } from './reassignments.ts';
+import {
+  awaitEarlierReassignments,
+  cancelReassignments,
+  executeReassignments,
+  type Transfer,
+} from './reassignments.ts';
 import { listReassignments } from './replicas.ts';
 import { matchPartitions, type PartitionChoice } from './topic-patterns.ts';
 
@@ -109,9 +115,9 @@ export async function runManualReassignments(
   await requestLogDirs(cluster, logDirs, 'may be missing');
   // The command that started the earlier reassignments may have been killed, and left its throttles behind.
   if (moves.length > 0 || hasWaited) {
-    await runReassignments(cluster, moves, { ...options, mayResize: true });
+    await executeReassignments(cluster, moves, { ...options, mayResize: true });
   } else {
-    await cluster.retrying(() => removeLeftoverThrottles(cluster, asSteps(options.onEvent)));
+    await cluster.retrying(() => removeLeftoverThrottles(cluster, options.onEvent));
   }
   await requestLogDirs(cluster, logDirs, 'exist');
 }
@@ -163,12 +169,12 @@ export async function prepareCancellation(cluster: Cluster, choice: PartitionCho
     async apply(cluster: Cluster, { onEvent }: Pick<Run, 'onEvent'>) {
       const cancelled = await cancelReassignments(cluster, isChosen);
       const moves = among(cancelled);
-      const onRemoved = asSteps(onEvent);
+
       // If nothing was cancelled, an earlier run may have been killed before it got here.
       await cluster.retrying(() =>
         cancelled.length > 0
-          ? removeReassignmentThrottles(cluster, { moves, onRemoved })
-          : removeLeftoverThrottles(cluster, onRemoved),
+          ? removeReassignmentThrottles(cluster, { moves, onEvent })
+          : removeLeftoverThrottles(cluster, onEvent),
       );
       const ongoing = among(await cluster.retrying(() => listReassignments(cluster)));
       return { moves, spared: [...new Set(ongoing).difference(new Set(moves))], changed: true };

@@ -8,6 +8,7 @@ import { unlessDeleted } from '../client/errors.ts';
 import { alterConfigs, type ConfigChange, describeConfigs, topicConfigs } from '../client/resources/configs.ts';
 import { count } from '../common/text/wording.ts';
 import type { Move } from './balancer/layout.ts';
+import type { Run } from './changes/change.ts';
 import { listReassignments } from './replicas.ts';
 
 export const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
@@ -37,7 +38,7 @@ export async function throttleReassignments(
   if (copying.length === 0) return undefined;
   const value = `${bytesPerSecond}`;
   let keptRate: string | null = null;
-  await changeRates(cluster, AlterConfigOp.SET, value, (own) => {
+  await changeRates(cluster, value, (own) => {
     if (!sparesOthers || own === undefined) return true;
     if (own !== value) keptRate = own;
     return false;
@@ -74,11 +75,9 @@ interface Removal {
   readonly moves?: readonly Copy[];
   /** If set, removes only what `throttleReassignments` set for `moves` at this rate. */
   readonly bytesPerSecond?: number | undefined;
-  readonly onRemoved?: OnRemoved | undefined;
+  /** Receives a step for each throttle that was removed. */
+  readonly onEvent?: Run['onEvent'];
 }
-
-/** Receives a line for the operator about each throttle that was removed. */
-export type OnRemoved = (text: string) => void;
 
 /**
  * Removes the throttles that no replica needs, including any left behind by a command that was killed. A partition
@@ -87,7 +86,7 @@ export type OnRemoved = (text: string) => void;
  */
 export async function removeReassignmentThrottles(
   cluster: Cluster,
-  { moves = [], bytesPerSecond, onRemoved }: Removal,
+  { moves = [], bytesPerSecond, onEvent }: Removal,
 ): Promise<void> {
   const ongoing = await listReassignments(cluster);
   const needed = new Set([...ongoing, ...(await catchingUp(cluster, moves))].map(partitionName));
@@ -97,37 +96,27 @@ export async function removeReassignmentThrottles(
     needed.has(partitionName(each)) || owned?.has(partitionName(each)) === false;
 
   const topics = own === undefined ? await allTopics(cluster) : [...new Set(own.map(({ topic }) => topic))];
-  const lists = {
-    [SOURCES]: await topicConfigs(await cluster.any(), topics, SOURCES),
-    [TARGETS]: await topicConfigs(await cluster.any(), topics, TARGETS),
-  };
-  for (const topic of topics) {
-    const changes = Object.entries(lists).flatMap(([name, byTopic]) =>
-      removalFrom(name, byTopic.get(topic), (partition) => stays({ topic, partition })),
-    );
+  for (const { topic, leader, follower } of await throttledLists(cluster, topics)) {
+    const isKept = (partition: number): boolean => stays({ topic, partition });
+    const changes = [...removalFrom(SOURCES, leader, isKept), ...removalFrom(TARGETS, follower, isKept)];
     if (changes.length === 0) continue;
     await changeTopic(cluster, topic, changes);
     const isWhole = changes.every(({ configOperation }) => configOperation === AlterConfigOp.DELETE);
-    onRemoved?.(`removed the throttle of ${isWhole ? '' : 'some partitions of '}topic ${topic}`);
+    onEvent?.({ type: 'step', text: `removed the throttle of ${isWhole ? '' : 'some partitions of '}topic ${topic}` });
   }
   if (needed.size > 0) return;
 
   const isOwn = (rate: string) => bytesPerSecond === undefined || rate === `${bytesPerSecond}`;
   await changeRates(
     cluster,
-    AlterConfigOp.DELETE,
     null,
     (rate) => typeof rate === 'string' && isOwn(rate),
-    (broker) => onRemoved?.(`removed the throttle rate of broker ${broker}`),
+    (broker) => onEvent?.({ type: 'step', text: `removed the throttle rate of broker ${broker}` }),
   );
 }
 
 /** The change that takes partitions off a throttled replica list. Empty if they all stay. */
-function removalFrom(
-  name: string,
-  list: string | null | undefined,
-  stays: (partition: number) => boolean,
-): ConfigChange[] {
+function removalFrom(name: string, list: string | null, stays: (partition: number) => boolean): ConfigChange[] {
   if (!list || list === ALL) return [];
   const entries = list.split(',');
   const gone = entries.filter((entry) => !stays(Number.parseInt(entry, 10)));
@@ -162,20 +151,30 @@ export function isListed(list: string | null | undefined, partition: number, bro
  * apply only to whole topics, because only an operator throttles those. Does nothing for a user who lacks the rights,
  * because that user's commands cannot have set a throttle.
  */
-export async function removeLeftoverThrottles(cluster: Cluster, onRemoved?: OnRemoved): Promise<void> {
+export async function removeLeftoverThrottles(cluster: Cluster, onEvent: Run['onEvent']): Promise<void> {
   try {
-    if (!(await areOnlyWholeTopicsThrottled(cluster))) await removeReassignmentThrottles(cluster, { onRemoved });
+    const lists = await throttledLists(cluster, await allTopics(cluster));
+    if (!areOnlyWholeTopics(lists)) await removeReassignmentThrottles(cluster, { onEvent });
   } catch (failure) {
     if (!(failure instanceof KafkaError) || !failure.error.endsWith('AUTHORIZATION_FAILED')) throw failure;
   }
 }
 
-async function areOnlyWholeTopicsThrottled(cluster: Cluster): Promise<boolean> {
-  const topics = await allTopics(cluster);
+/** The throttled replica lists of those topics that have any: `partition:broker,…`, or `*` for all replicas. */
+export async function throttledLists(cluster: Cluster, topics: readonly string[]) {
   const link = await cluster.any();
-  const byTopic = await Promise.all([SOURCES, TARGETS].map((name) => topicConfigs(link, topics, name)));
-  const lists = byTopic.flatMap((each) => [...each.values()]).filter(Boolean);
-  return lists.length > 0 && lists.every((list) => list === ALL);
+  const leaders = await topicConfigs(link, topics, SOURCES);
+  const followers = await topicConfigs(link, topics, TARGETS);
+  return topics
+    .map((topic) => ({ topic, leader: leaders.get(topic) || null, follower: followers.get(topic) || null }))
+    .filter(({ leader, follower }) => leader !== null || follower !== null);
+}
+
+/** Whether there are lists, and all of them are an operator's for a whole topic. */
+export function areOnlyWholeTopics(lists: Awaited<ReturnType<typeof throttledLists>>): boolean {
+  return (
+    lists.length > 0 && lists.every(({ leader, follower }) => (leader ?? ALL) === ALL && (follower ?? ALL) === ALL)
+  );
 }
 
 async function allTopics(cluster: Cluster): Promise<string[]> {
@@ -196,7 +195,6 @@ export function addedBy({ from, to }: Copy): number[] {
  */
 async function changeRates(
   cluster: Cluster,
-  configOperation: number,
   value: string | null,
   isWanted: (own: string | null | undefined) => boolean,
   onChanged?: (broker: number) => void,
@@ -207,14 +205,10 @@ async function changeRates(
     const configs = await describeConfigs(cluster, broker, { keys: RATES });
     const own = configs.filter(({ configSource }) => configSource === ConfigSource.DYNAMIC_BROKER_CONFIG);
     const names = RATES.filter((name) => isWanted(own.find((config) => config.name === name)?.value));
-    if (names.length > 0) {
-      await alterConfigs(
-        cluster,
-        broker,
-        names.map((name) => ({ name, value, configOperation })),
-      );
-      onChanged?.(nodeId);
-    }
+    if (names.length === 0) continue;
+    const changes = names.map((name) => ({ name, value }));
+    await alterConfigs(cluster, broker, changes);
+    onChanged?.(nodeId);
   }
 }
 

@@ -1,20 +1,18 @@
 /** Executes the balancer's moves as reassignments and leader elections. */
+
 import { KafkaError } from '../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { isNearlyFull, sizesIn } from '../client/resources/log-dirs.ts';
 import { sleep } from '../common/async/sleep.ts';
+import { count } from '../common/text/wording.ts';
 import type { Move } from './balancer/layout.ts';
+import { bytesOf } from './balancer/shares.ts';
+import type { Run } from './changes/change.ts';
 import { queryLogDirs } from './health/log-dir-health.ts';
 import { lastCopyCheck } from './last-copies.ts';
 import { electLeaders } from './partitions.ts';
-import {
-  addedBy,
-  isRefilling,
-  type OnRemoved,
-  removeReassignmentThrottles,
-  throttleReassignments,
-} from './reassignment-throttles.ts';
+import { addedBy, isRefilling, removeReassignmentThrottles, throttleReassignments } from './reassignment-throttles.ts';
 import { alterReassignments, listReassignments } from './replicas.ts';
 import { tierReports } from './tiers.ts';
 
@@ -37,21 +35,13 @@ const METADATA_LAG_MS = 10_000;
 export type Transfer = Omit<Move, 'reason'>;
 type Reassignment = Awaited<ReturnType<typeof listReassignments>>[number];
 
-export interface ReassignmentOptions {
+export interface ReassignmentOptions extends Run {
   /** The replication throttle, which limits each broker's send rate and receive rate separately. */
   readonly bytesPerSecond: number;
   /** Whether to preserve throttles set by other tools or operators, even if no reassignment needs them. */
   readonly sparesOthers?: boolean;
   /** Whether a move may change a partition's replication factor. */
   readonly mayResize?: boolean;
-  readonly signal: AbortSignal;
-  /** Called whenever more moves complete, with the list of all moves completed so far. */
-  readonly onProgress: (done: readonly Transfer[]) => void;
-  /** Called every few seconds with the bytes copied so far by ongoing reassignments. */
-  readonly onCopying?: (copiedBytes: number) => void;
-  readonly onRemoved?: OnRemoved;
-  /** Receives a line for the operator if another operation's rate applies instead of `bytesPerSecond`. */
-  readonly onOtherRate?: (text: string) => void;
 }
 
 /** A move that was skipped or cancelled. `why` gives the reason, as a sentence without a trailing period. */
@@ -71,6 +61,9 @@ export class DroppedReassignmentsError extends KafkaError {
   }
 }
 
+/** Receives the moves that have just completed, and the bytes that the ongoing ones have copied. */
+type OnProgress = (arrived: readonly Transfer[], copyingBytes?: number) => void;
+
 type PartitionNow = TopicMetadata['partitions'][number];
 
 /**
@@ -85,8 +78,8 @@ export async function executeReassignments(
   moves: readonly Transfer[],
   options: ReassignmentOptions,
 ): Promise<void> {
-  const { bytesPerSecond, sparesOthers, mayResize, signal, onProgress, onRemoved, onOtherRate } = options;
-  const removal = { moves, bytesPerSecond: sparesOthers === true ? bytesPerSecond : undefined, onRemoved };
+  const { bytesPerSecond, sparesOthers, mayResize, signal, onEvent } = options;
+  const removal = { moves, bytesPerSecond: sparesOthers === true ? bytesPerSecond : undefined, onEvent };
   const unthrottle = () => cluster.retrying(() => removeReassignmentThrottles(cluster, removal));
 
   let reported: string | undefined;
@@ -94,11 +87,17 @@ export async function executeReassignments(
     // A broker has one rate for all its throttled replicas, so a new rate would also apply to a running replacement.
     const keepsRate = sparesOthers === true || (await isRefilling(cluster));
     const notice = await throttleReassignments(cluster, next, bytesPerSecond, keepsRate);
-    if (notice !== undefined && notice !== reported) onOtherRate?.(notice);
+    if (notice !== undefined && notice !== reported) onEvent({ type: 'step', text: notice });
     reported = notice ?? reported;
   };
 
   const done: Transfer[] = [];
+  const onProgress: OnProgress = (arrived, copyingBytes = 0) => {
+    done.push(...arrived);
+    const copiedBytes = bytesOf(done) + copyingBytes;
+    onEvent({ type: 'progress', done: done.length, moves: moves.length, copiedBytes, bytes: bytesOf(moves) });
+  };
+  if (moves.length > 0) onProgress([]);
   const dropped: Dropped[] = [];
   let batch: readonly Transfer[] = [];
   try {
@@ -117,11 +116,7 @@ export async function executeReassignments(
       const targets = batch.map(({ topic, partition, to }) => ({ topic, partition, replicas: to }));
       await cluster.retrying(() => alterReassignments(cluster, targets, mayResize));
 
-      const onArrival = (arrived: readonly Transfer[]): void => {
-        done.push(...arrived);
-        onProgress([...done]);
-      };
-      dropped.push(...(await awaitBatch(cluster, batch, { ...options, onProgress: onArrival })));
+      dropped.push(...(await awaitBatch(cluster, batch, signal, onProgress)));
       await electNewLeaders(cluster, batch);
     }
   } catch (failure) {
@@ -183,17 +178,17 @@ export function cancelReassignments(
   });
 }
 
-/** Waits until no selected reassignment is in progress. Calls `onWait` whenever the remaining count changes. */
-export async function awaitReassignments(
+/** Waits until none of the selected partitions is being reassigned. Returns whether it had to wait. */
+export async function awaitEarlierReassignments(
   cluster: Cluster,
-  signal: AbortSignal,
-  onWait: (count: number) => void,
+  { signal, onEvent }: Run,
   isChosen: (each: TopicPartition) => boolean = () => true,
-): Promise<void> {
+): Promise<boolean> {
   for (let reportedCount = 0; ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const { length } = (await cluster.retrying(() => listReassignments(cluster))).filter(isChosen);
-    if (length === 0) return;
-    if (length !== reportedCount) onWait(length);
+    if (length === 0) return reportedCount > 0;
+    const text = `waiting for ${count(length, 'earlier move')}; \`samsa cluster moves cancel\` cancels them`;
+    if (length !== reportedCount) onEvent({ type: 'step', text });
     reportedCount = length;
   }
 }
@@ -231,16 +226,13 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
   });
 }
 
-/**
- * Waits for a batch of moves to finish, and returns those that were skipped or cancelled. `onProgress` receives only
- * newly completed moves.
- */
+/** Waits for a batch of moves to finish, and returns those that were skipped or cancelled. */
 async function awaitBatch(
   cluster: Cluster,
   batch: readonly Transfer[],
-  options: ReassignmentOptions,
+  signal: AbortSignal,
+  onProgress: OnProgress,
 ): Promise<Dropped[]> {
-  const { signal, onProgress, onCopying } = options;
   const { clock } = cluster.ports;
   const dropped: Dropped[] = [];
   const left = new Set(batch);
@@ -260,7 +252,7 @@ async function awaitBatch(
     if (clock.monotonic() - inspectedMs < INSPECT_MS) continue;
     const { copiedBytes, hindered } = await cluster.retrying(() => inspect(cluster, [...left]));
     inspectedMs = clock.monotonic();
-    onCopying?.(copiedBytes);
+    onProgress([], copiedBytes);
 
     for (const move of left) if (!hindered.some((each) => each.move === move)) lastUnblockedMs.set(move, inspectedMs);
     const hopeless = hindered.filter(

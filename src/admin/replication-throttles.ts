@@ -1,17 +1,24 @@
 /** Lists, sets and removes replication throttles (KIP-73), regardless of which tool set them. */
-import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
+
+import { ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { alterConfigs, describeConfigs, topicConfigs } from '../client/resources/configs.ts';
+import { alterConfigs, describeConfigs } from '../client/resources/configs.ts';
 import { roughly } from '../common/config/units.ts';
 import { count } from '../common/text/wording.ts';
 import { newPlan } from './changes/change.ts';
-import { RATES, throttleReassignments } from './reassignment-throttles.ts';
+import {
+  areOnlyWholeTopics,
+  RATES,
+  SOURCES,
+  TARGETS,
+  throttledLists,
+  throttleReassignments,
+} from './reassignment-throttles.ts';
 import { listReassignments } from './replicas.ts';
 import { matchTopics } from './topic-patterns.ts';
 
 const { BROKER, TOPIC } = ConfigResourceType;
-const REPLICAS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas'] as const;
 
 /** The replication throttles of a cluster. Broker rates apply only to replicas in a topic's throttled replica lists. */
 interface Throttles {
@@ -47,15 +54,7 @@ export function listThrottles(cluster: Cluster): Promise<Throttles> {
       if (leader !== null || follower !== null) rates.push({ broker, leader, follower });
     }
     const names = topics.flatMap(({ name }) => name ?? []).sort();
-    const link = await cluster.any();
-    const leaders = await topicConfigs(link, names, REPLICAS[0]);
-    const followers = await topicConfigs(link, names, REPLICAS[1]);
-    const lists = names.map((topic) => ({
-      topic,
-      leader: leaders.get(topic) || null,
-      follower: followers.get(topic) || null,
-    }));
-    return { brokers: rates, topics: lists.filter(({ leader, follower }) => leader !== null || follower !== null) };
+    return { brokers: rates, topics: await throttledLists(cluster, names) };
   });
 }
 
@@ -66,8 +65,7 @@ export function listThrottles(cluster: Cluster): Promise<Throttles> {
 export async function hasReassignmentThrottles(cluster: Cluster): Promise<boolean> {
   try {
     const { brokers, topics } = await listThrottles(cluster);
-    const lists = topics.flatMap(({ leader, follower }) => [leader, follower]).filter(Boolean);
-    return lists.length > 0 ? lists.some((list) => list !== '*') : brokers.some(({ broker }) => broker !== null);
+    return topics.length > 0 ? !areOnlyWholeTopics(topics) : brokers.some(({ broker }) => broker !== null);
   } catch (failure) {
     if (failure instanceof KafkaError && failure.error.endsWith('AUTHORIZATION_FAILED')) return false;
     throw failure;
@@ -126,7 +124,6 @@ export async function prepareThrottleRemoval(cluster: Cluster, patterns: readonl
 
 /** Sets the leader and follower throttle configs. A null value deletes them. */
 function write(cluster: Cluster, type: number, name: string, value: string | null, validateOnly: boolean) {
-  const configOperation = value === null ? AlterConfigOp.DELETE : AlterConfigOp.SET;
-  const changes = (type === BROKER ? RATES : REPLICAS).map((key) => ({ name: key, value, configOperation }));
+  const changes = (type === BROKER ? RATES : [SOURCES, TARGETS]).map((key) => ({ name: key, value }));
   return cluster.retrying(() => alterConfigs(cluster, { type, name }, changes, { validateOnly }));
 }

@@ -5,15 +5,15 @@
  * finish the change (ADR 0063).
  */
 
-import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
+import { ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import { DESCRIBE_BROKER_STATUS } from '../../protocol/samsa/schema/describe-broker-status.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { unlessDeleted } from '../client/errors.ts';
+import { isError, unlessDeleted } from '../client/errors.ts';
 import { alterConfigs, describeConfigs, topicConfigs } from '../client/resources/configs.ts';
 import type { SystemTopics } from '../common/config/system-topics.ts';
 import { PENDING_MIN_ISR } from '../common/config/topic-keys.ts';
-import { asSteps, awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
+import type { RunOptions } from './balance.ts';
 import { newPlan, type Run } from './changes/change.ts';
 import { configLosses, configStep } from './changes/configs.ts';
 import { moveSteps, replicaLosses, targetsOf, withCleanup } from './changes/moves.ts';
@@ -21,7 +21,7 @@ import { MIN_ISR } from './health/partition-health.ts';
 import { readLayout } from './layout.ts';
 import { addPartitions } from './partitions.ts';
 import { removeLeftoverThrottles } from './reassignment-throttles.ts';
-import type { Transfer } from './reassignments.ts';
+import { awaitEarlierReassignments, executeReassignments, type Transfer } from './reassignments.ts';
 import { replicasFor } from './replicas.ts';
 import { matchTopics, type NamedTopic } from './topic-patterns.ts';
 
@@ -153,9 +153,9 @@ export async function changeTopics(
     for (const [topic, minIsr] of lowered) await lowerMinIsr(cluster, topic, minIsr, options).catch(unlessDeleted);
     // The command that started the earlier reassignments may have been killed, and left its throttles behind.
     if (moves.length > 0 || hasWaited) {
-      await runReassignments(cluster, moves, { ...options, mayResize: true });
+      await executeReassignments(cluster, moves, { ...options, mayResize: true });
     } else if (request.replicationFactor !== undefined) {
-      await cluster.retrying(() => removeLeftoverThrottles(cluster, asSteps(options.onEvent)));
+      await cluster.retrying(() => removeLeftoverThrottles(cluster, options.onEvent));
     }
     lacking = await topicsLackingReplicas(cluster, minIsrs);
 
@@ -280,8 +280,8 @@ async function writeConfigs(
   validateOnly = false,
 ): Promise<void> {
   if (values.length === 0) return;
-  const { SET, DELETE } = AlterConfigOp;
-  const changes = values.map(({ name, to }) => ({ name, value: to, configOperation: to === null ? DELETE : SET }));
+
+  const changes = values.map(({ name, to }) => ({ name, value: to }));
   const resource = { type: ConfigResourceType.TOPIC, name: topic };
   await cluster.retrying(() => alterConfigs(cluster, resource, changes, { validateOnly }), METADATA_LAG_MS);
 }
@@ -297,7 +297,7 @@ async function lowerMinIsr(cluster: Cluster, topic: string, minIsr: MinIsr, { on
     await writeConfigs(cluster, topic, [lower, { name: PENDING_MIN_ISR, to: ownAfter ?? NO_OVERRIDE }]);
   } catch (failure) {
     // Apache Kafka rejects topic configs that it does not know.
-    if (!(failure instanceof KafkaError) || failure.error !== 'INVALID_CONFIG') throw failure;
+    if (!isError(failure, 'INVALID_CONFIG')) throw failure;
     const advice = `if this change is killed, run it again with -c ${MIN_ISR}=${after}`;
     onEvent({ type: 'step', text: `lowering ${MIN_ISR} of ${topic} to ${value}; ${advice}` });
     await writeConfigs(cluster, topic, [lower]);

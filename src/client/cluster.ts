@@ -445,7 +445,7 @@ export function isTransientFailure(failure: unknown): boolean {
  * expected broker's new address.
  */
 function isWrongBroker(failure: unknown): boolean {
-  return failure instanceof KafkaError && failure.error === 'REBOOTSTRAP_REQUIRED';
+  return isError(failure, 'REBOOTSTRAP_REQUIRED');
 }
 
 /** A client in a broker process may get responses without any I/O, so a series of requests would never yield. */

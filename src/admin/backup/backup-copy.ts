@@ -8,15 +8,8 @@ import type { Cluster } from '../../client/cluster.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { withMessagesOf } from '../copy/pending-messages.ts';
-import type { Archive, ArchivedLog, Checkpoint } from './archive.ts';
-import {
-  type BackupOptions,
-  currentTopicIds,
-  type Job,
-  type Passes,
-  type Topic,
-  WITHOUT_HISTORY,
-} from './backup-pass.ts';
+import type { ArchivedLog, Checkpoint } from './archive.ts';
+import { currentTopicIds, type Job, type Pass, type Passes, type Topic, WITHOUT_HISTORY } from './backup-pass.ts';
 import { offsetsUnlessDeleted } from './backup-snapshot.ts';
 import { copyLog, isCompacted } from './copy-log.ts';
 import { transferEach } from './transfer.ts';
@@ -41,14 +34,9 @@ export async function exposedToCompaction(cluster: Cluster, jobs: readonly Job[]
   );
 }
 
-export async function copyLogs(
-  cluster: Cluster,
-  archive: Archive,
-  jobs: readonly Job[],
-  checkpoint: Checkpoint,
-  options: BackupOptions,
-  { summary: { warn, omit }, refusals }: Passes,
-) {
+export async function copyLogs(pass: Pass, jobs: readonly Job[], checkpoint: Checkpoint, { refusals }: Passes) {
+  const { cluster, archive, options } = pass;
+  const { warn, omit } = pass.summary;
   const { clock } = cluster.ports;
   const { segmentBytes = SEGMENT_BYTES } = options;
 
@@ -80,19 +68,8 @@ export async function copyLogs(
 
         try {
           const rewrite = job.topic === SCHEDULED_MESSAGES_TOPIC ? redact : undefined;
-          job.log = await copyLog(job, job.log, {
-            cluster,
-            archive,
-            segmentBytes,
-            signal,
-            advance,
-            onSegment,
-            onGap: () => {
-              job.hasGaps = true;
-            },
-            onRefusal: (reason) => refusals.set(partitionName(job), reason),
-            rewrite,
-          });
+          const ports = { cluster, archive, segmentBytes, signal, advance, onSegment, refusals, rewrite };
+          job.log = await copyLog(job, job.log, ports);
         } catch (failure) {
           const error = failure instanceof KafkaError ? failure.error : undefined;
           if (error === 'TOPIC_AUTHORIZATION_FAILED' && definition.role === 'history') {

@@ -28,8 +28,6 @@ export interface Job extends LogRange {
   readonly cutOffset: number;
   /** The part of the log that has been archived so far. */
   log: ArchivedLog;
-  /** Whether offsets were missing in what this pass has copied. */
-  hasGaps?: boolean;
 }
 
 const MAX_OMISSION_CHARS = 1000;

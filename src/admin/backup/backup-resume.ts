@@ -1,58 +1,35 @@
 /** Finds the part of each partition that the archive already has, so that a backup copies only the rest. */
 
 import { partitionKey, partitionName } from '../../../protocol/topic-partition.ts';
-import type { Cluster } from '../../client/cluster.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
-import { type Archive, type ArchivedLog, type Backup, backupTimeMs, type Checkpoint, segmentKey } from './archive.ts';
+import { type ArchivedLog, backupTimeMs, type Checkpoint, segmentKey } from './archive.ts';
 import { currentTopicIds, type Job, type Pass, type Passes, type Snapshot } from './backup-pass.ts';
-import type { Warn } from './cluster-state.ts';
 import { emptyLog, hasDiverged, mayMissTombstones, startingAt } from './copy-log.ts';
 
 const PARALLEL_CHECKS = 16;
 
-/** Continues each job from what an earlier pass, an interrupted backup or the previous backup has archived. */
+/**
+ * Sets each job's `log` to what an earlier pass, an interrupted backup or the previous backup has archived. `truncated`
+ * names the partitions that have lost records of the previous backup.
+ */
 export async function resumeFromArchive(
   pass: Pass,
   { jobs, timeMs }: Snapshot,
   passes: Passes,
 ): Promise<{ checkpoint: Checkpoint; truncated: string[] }> {
-  const { cluster, archive, options, isSelection, summary, previousId, previous } = pass;
+  const { cluster, archive, options, isSelection, previousId, previous } = pass;
+  const { warn } = pass.summary;
 
   const isFull = options.full === true;
   const found = passes.checkpoint ?? (await archive.readCheckpoint());
-  const isResumed = found !== undefined && found.previousId === previousId && (found.isFull || !isFull);
-  const checkpoint = isResumed ? found : { previousId, isFull, startedMs: timeMs, logs: {} };
+  const isInterrupted = found !== undefined && found.previousId === previousId && (found.isFull || !isFull);
+  const checkpoint = isInterrupted ? found : { previousId, isFull, startedMs: timeMs, logs: {} };
 
   // With a selection, the scheduler's log is copied without the messages of other topics.
   const hasSameTopics = !isSelection || jobs.every((job) => partitionKey(job) in checkpoint.logs);
   const resumesScheduler = passes.checkpoint !== undefined && hasSameTopics;
-  const truncated = await findArchivedLogs(
-    cluster,
-    archive,
-    jobs,
-    { previous, checkpoint, timeMs, resumesScheduler },
-    summary.warn,
-  );
-  return { checkpoint, truncated };
-}
 
-/**
- * Initializes each job's `log` with the part of the partition that was already archived, either by the previous backup
- * or by an interrupted one. Returns the partitions that have lost records of the previous backup.
- */
-async function findArchivedLogs(
-  cluster: Cluster,
-  archive: Archive,
-  jobs: readonly Job[],
-  {
-    previous,
-    checkpoint,
-    timeMs,
-    resumesScheduler,
-  }: { previous: Backup | undefined; checkpoint: Checkpoint; timeMs: number; resumesScheduler: boolean },
-  warn: Warn,
-): Promise<string[]> {
   const stored = await archive.usableSegments();
   const truncated: string[] = [];
   const previousTopics = new Map(previous?.topics.map((topic) => [topic.topicId, topic]));
@@ -101,5 +78,5 @@ async function findArchivedLogs(
     job.log = log !== undefined && isStored(job, log) ? log : emptyLog(job.startOffset, isContinuation);
   });
 
-  return truncated.sort();
+  return { checkpoint, truncated: truncated.sort() };
 }

@@ -96,7 +96,7 @@ async function takePass(
 
   // Writing the index reserves this location for this cluster's backups.
   if (pass.ids.length === 0) await archive.writeIndex({ clusterId, backups: [] });
-  const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, passes);
+  const { copiedBytes, unreadable } = await copyLogs(pass, jobs, checkpoint, passes);
   passes.copiedBytes += copiedBytes;
 
   // Check the topic IDs again. Fetch requests identify topics by name, so if a topic was deleted and recreated during

@@ -1,6 +1,6 @@
 /** Backs up and restores the cluster state other than records. A restore only adds what is missing. */
 import { type Acl, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
-import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
@@ -104,7 +104,7 @@ export async function addGroupConfigs(
       const existing = await configsOfGroup(cluster, group);
       const changes = Object.entries(configs)
         .filter(([name]) => existing[name] === undefined)
-        .map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
+        .map(([name, value]) => ({ name, value }));
       const kept = Object.keys(configs).filter((name) => (existing[name] ?? configs[name]) !== configs[name]);
       if (kept.length > 0) {
         warn(`group ${group} keeps its current ${kept.join(', ')}, because a restore only adds configs`);

@@ -15,6 +15,8 @@ import type { Advance } from './transfer.ts';
 export interface LogRange extends TopicIdPartition {
   readonly startOffset: number;
   readonly endOffset: number;
+  /** Set by `copyLog` if some of the copied offsets have no record. */
+  hasGaps?: boolean;
 }
 
 export interface CopyPorts {
@@ -24,11 +26,9 @@ export interface CopyPorts {
   readonly signal: AbortSignal;
   readonly advance: Advance;
   /** Called after each segment is uploaded, with the part of the log that has been archived so far. */
-  readonly onSegment: (log: ArchivedLog) => void;
-  /** Called if some of the copied offsets have no record. */
-  readonly onGap: () => void;
-  /** Called if a restore would refuse one of the copied batches. */
-  readonly onRefusal: (reason: string) => void;
+  readonly onSegment?: (log: ArchivedLog) => void;
+  /** Gets the reason, by partition name, if a restore would refuse one of the copied batches. */
+  readonly refusals: Map<string, string>;
   /** Changes a batch before it is archived, but not its offsets. */
   readonly rewrite?: ((batch: BatchView) => BatchView) | undefined;
 }
@@ -109,7 +109,7 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
       leaderEpoch = batch.partitionLeaderEpoch;
     }
 
-    if (count < offset - from) ports.onGap();
+    if (count < offset - from) range.hasGaps = true;
     advance(offset - from, bytes - before);
     if (bytes === 0 || (bytes < segmentBytes && offset < range.endOffset)) continue;
 
@@ -117,7 +117,7 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
     parts = [];
     bytes = 0;
     const refusal = refusalOf(content.bytes);
-    if (refusal !== undefined) ports.onRefusal(refusal);
+    if (refusal !== undefined) ports.refusals.set(name, refusal);
 
     const { clock, random } = cluster.ports;
     const segment = await archive.writeSegment({ topic, topicId, partition }, content, {
@@ -126,7 +126,7 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
       signal,
     });
     log = { ...log, endOffset: offset, leaderEpoch, segments: [...log.segments, segment] };
-    ports.onSegment(log);
+    ports.onSegment?.(log);
   }
 
   // If compaction has removed the last records of the range, the last archived epoch may end before the range does.

@@ -3,7 +3,6 @@
 import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/samsa/scheduling.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import {
   GROUP_METADATA_TOPIC,
@@ -30,13 +29,12 @@ import type { PartitionScan } from './partition-scan.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import {
   type RestoredState,
-  type RestoreSource,
   readArchivedRegistry,
   type SourcePartition,
   type SourceTopic,
   stateAt,
 } from './restore-source.ts';
-import type { Target } from './restore-targets.ts';
+import type { RestoreContext } from './restore-targets.ts';
 
 interface RestorePlan {
   /** Whether the restore selects all topics. */
@@ -53,12 +51,7 @@ interface RestorePlan {
   readonly delayed: DelayedMessages;
 }
 
-interface Planning {
-  readonly cluster: Cluster;
-  readonly source: RestoreSource;
-  readonly targets: readonly Target[];
-  readonly options: RestoreOptions;
-  readonly summary: CopySummary;
+interface Planning extends RestoreContext {
   readonly isWhole: boolean;
   /** The new name of each restored topic. */
   readonly names: ReadonlyMap<string, string>;
@@ -69,18 +62,13 @@ interface Planning {
   readonly currentTopics: ReadonlyMap<string, string | null>;
 }
 
-export async function planRestore(
-  cluster: Cluster,
-  source: RestoreSource,
-  targets: readonly Target[],
-  options: RestoreOptions,
-  summary: CopySummary,
-): Promise<RestorePlan> {
+export async function planRestore(context: RestoreContext): Promise<RestorePlan> {
+  const { cluster, source, targets, options, summary } = context;
   const isWhole = (options.topics ?? []).length === 0;
   const names = new Map(targets.map((target) => [target.source.name, target.topic.name]));
   const current = await cluster.retrying(() => cluster.metadata(null));
   const currentTopics = new Map(current.topics.map(({ topicId, name }) => [topicId, name]));
-  const planning = { cluster, source, targets, options, summary, isWhole, names, currentTopics };
+  const planning = { ...context, isWhole, names, currentTopics };
 
   const logs = await selectLogs(planning);
   const { cut, endOf } = await scanLogs(planning, logs);

@@ -1,7 +1,7 @@
 /** Chooses the topics that a restore creates, and checks them against those that the cluster has. */
 
 import { createHash } from 'node:crypto';
-import { AlterConfigOp, ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { checkOffset, RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -25,6 +25,15 @@ import { findUnused } from './unused-topics.ts';
 export interface Target {
   readonly source: SourceTopic;
   readonly topic: NewMirrorTopic;
+}
+
+/** What the phases of one restore share. */
+export interface RestoreContext {
+  readonly cluster: Cluster;
+  readonly source: RestoreSource;
+  readonly targets: readonly Target[];
+  readonly options: RestoreOptions;
+  readonly summary: CopySummary;
 }
 
 export function selectTargets(
@@ -133,7 +142,7 @@ function withRequestedEnds(topics: readonly SourceTopic[], endOffsets: ReadonlyM
  * Returns the topics left by an interrupted run of this restore, and the unused topics that it replaces, with their
  * replication factors. Rejects if any other target topic already exists.
  */
-export async function findUnfinished(cluster: Cluster, targets: readonly Target[], { warn, omit }: CopySummary) {
+export async function findUnfinished({ cluster, targets, summary: { warn, omit } }: RestoreContext) {
   const sources = new Map(targets.map(({ topic }) => [topic.name, topic.source]));
   const mirrors = await listMirrorTopics(cluster, [...sources.keys()]);
   const restores = mirrors.filter(({ mirror }) => mirror === RESTORE_MIRROR);
@@ -186,11 +195,8 @@ export async function findUnfinished(cluster: Cluster, targets: readonly Target[
  * run's `-c`. Returns the configs that each existing topic ends up with.
  */
 export async function configureUnfinished(
-  cluster: Cluster,
-  targets: readonly Target[],
+  { cluster, targets, options: { configs: overrides = new Map(), dryRun }, summary: { warn, omit } }: RestoreContext,
   unfinished: ReadonlySet<string>,
-  { configs: overrides = new Map(), dryRun }: RestoreOptions,
-  { warn, omit }: CopySummary,
 ): Promise<Map<string, ReadonlyMap<string, string>>> {
   if (unfinished.size === 0) return new Map();
 
@@ -206,7 +212,7 @@ export async function configureUnfinished(
       continue;
     }
 
-    const changes = wanted.map(([key, value]) => ({ name: key, value, configOperation: AlterConfigOp.SET }));
+    const changes = wanted.map(([key, value]) => ({ name: key, value }));
     const resource = { type: ConfigResourceType.TOPIC, name };
     await cluster.retrying(() => alterConfigs(cluster, resource, changes, { validateOnly: dryRun === true }));
     altered.push(
@@ -230,11 +236,7 @@ export async function configureUnfinished(
  * Rejects if a topic that the operator has not named would become part of one of this cluster's queues. An edited
  * archive could otherwise add jobs to that queue, and let its editor read the failed ones (ADR 0130).
  */
-export async function checkLocalQueues(
-  cluster: Cluster,
-  targets: readonly Target[],
-  { topics = [], renames }: RestoreOptions,
-) {
+export async function checkLocalQueues({ cluster, targets, options: { topics = [], renames } }: RestoreContext) {
   const named = new Set([...topics, ...(renames?.values() ?? [])]);
   const unnamed = targets.map(({ topic }) => topic.name).filter((name) => !named.has(name));
   if (unnamed.length === 0) return;

@@ -45,29 +45,23 @@ import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
 import type { Quota } from '../quotas.ts';
 import { Archive, BackupError, totalBytes } from './archive.ts';
 import { addGroupConfigs, addQuotas } from './cluster-state.ts';
-import type { Cut } from './cut.ts';
 import { isArchive } from './maintenance.ts';
 import type { PartitionScan } from './partition-scan.ts';
 import { ownSchemasError } from './restore-conflicts.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import { planRestore } from './restore-plan.ts';
-import {
-  backupSource,
-  type RestoreSource,
-  readArchivedRegistry,
-  readBatches,
-  type SourcePartition,
-} from './restore-source.ts';
+import { backupSource, type RestoreSource, readArchivedRegistry, readBatches } from './restore-source.ts';
 import {
   checkLocalQueues,
   configureUnfinished,
   findUnfinished,
   otherTopics,
+  type RestoreContext,
   selectTargets,
   type Target,
 } from './restore-targets.ts';
 import { tierSource } from './tier-source.ts';
-import { type TransferOptions, transferEach } from './transfer.ts';
+import { transferEach } from './transfer.ts';
 import { deleteUnused } from './unused-topics.ts';
 
 export interface RestoreResult extends CopyOutcome {
@@ -94,29 +88,21 @@ const NEVER_RESTORED = `${CLUSTER_SPECIFIC_NOTE}, and a backup has no broker con
 type RestorePlan = Awaited<ReturnType<typeof planRestore>>;
 type ExistingTopics = Awaited<ReturnType<typeof findUnfinished>>;
 
-/** What the phases of one restore share. */
-interface RestoreContext {
-  readonly cluster: Cluster;
-  readonly targets: readonly Target[];
-  readonly options: RestoreOptions;
-  readonly summary: CopySummary;
-}
-
 export async function restore(cluster: Cluster, store: Store, options: RestoreOptions): Promise<RestoreResult> {
   const source = await openSource(store, options);
   const summary = new CopySummary();
   source.warnings.forEach(summary.omit);
   const targets = selectTargets(source, options, summary);
-  const context: RestoreContext = { cluster, targets, options, summary };
+  const context: RestoreContext = { cluster, source, targets, options, summary };
 
   await checkMirrorSupport(cluster);
-  const existing = await findUnfinished(cluster, targets, summary);
+  const existing = await findUnfinished(context);
   // If an interrupted run had begun to promote the topics, it has already copied everything.
   const { unfinished, isPromoting, deleted } = existing;
-  if (!isPromoting) await checkLocalQueues(cluster, targets, options);
+  if (!isPromoting) await checkLocalQueues(context);
   const missing = isPromoting ? [] : await validateMissingTopics(context, existing);
 
-  const plan = await planRestore(cluster, source, targets, options, summary);
+  const plan = await planRestore(context);
   const topics = describeTopics(targets, plan);
   const names = topics.map(({ topic }) => topic);
   const lack = isPromoting ? null : await lackOfRoom(cluster, plan.delayed.count, names);
@@ -128,9 +114,9 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const queueTopics = restoredQueueTopics(plan, groups, groupConfigs);
 
   // The steps from here on change the cluster, unless this is a dry run.
-  const resumed = await configureUnfinished(cluster, targets, unfinished, options, summary);
+  const resumed = await configureUnfinished(context, unfinished);
   checkRetention(context, plan, queueTopics, resumed, isPromoting);
-  const schemaRecords = await restoreSchemas(cluster, source, plan.schemas, targets, options, summary);
+  const schemaRecords = await restoreSchemas(context, plan);
 
   if (options.dryRun !== true) {
     options.signal.throwIfAborted();
@@ -141,7 +127,10 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       );
       // Retention spares jobs only once their queue has its configs.
       await addGroupConfigs(cluster, groupConfigs, summary.omit);
-      await restoreTopics(context, plan, created);
+      // Create the ACLs first, so that the restored records are never readable without them.
+      await addAcls(cluster, plan.acls);
+      for (const topic of created) await createMirrorTopic(cluster, topic);
+      await copyRecords(context, plan);
       await addQuotas(cluster, plan.quotas, summary.omit);
       await plan.delayed.copyTo(cluster);
       await restoreGroupOffsets(context, plan, groups);
@@ -224,18 +213,18 @@ function skipGroups(
 }
 
 async function selectGroupConfigs(
-  { cluster, targets, summary }: RestoreContext,
+  context: RestoreContext,
   plan: RestorePlan,
   groups: ReadonlySet<string>,
 ): Promise<GroupConfigs[]> {
-  const kept = keptNames(targets);
+  const kept = keptNames(context.targets);
   const positioned = new Set(plan.offsets.map(({ group }) => group));
   // A queue without offsets belongs to the topic with its name.
   const isDeclared = (each: GroupConfigs) => kept.has(each.group) && !positioned.has(each.group) && areOfQueue(each);
   const archivedConfigs = plan.groupConfigs.filter(
     (each) => plan.isWhole || groups.has(each.group) || isDeclared(each),
   );
-  const newConfigs = await withoutLocalGroups(cluster, archivedConfigs, targets, summary);
+  const newConfigs = await withoutLocalGroups(context, archivedConfigs);
   return newConfigs.filter(({ configs }) => Object.keys(configs).length > 0);
 }
 
@@ -317,18 +306,6 @@ async function deleteUnusedTopics(
   return replaced;
 }
 
-/** Creates the ACLs and the missing topics, and copies the records of all targets. */
-async function restoreTopics(
-  { cluster, targets, options }: RestoreContext,
-  { acls, cut, endOf }: RestorePlan,
-  missing: readonly NewMirrorTopic[],
-): Promise<void> {
-  // Create the ACLs first, so that the restored records are never readable without them.
-  await addAcls(cluster, acls);
-  for (const topic of missing) await createMirrorTopic(cluster, topic);
-  await copyRecords(cluster, targets, cut, endOf, options);
-}
-
 /** Commits the offsets of `groups`, and skips the groups whose offsets could not be committed. */
 async function restoreGroupOffsets(context: RestoreContext, plan: RestorePlan, groups: Set<string>): Promise<void> {
   const positions = plan.offsets.filter(({ group }) => groups.has(group));
@@ -364,10 +341,8 @@ function keptNames(targets: readonly Target[]): Set<string> {
  * (ADR 0093).
  */
 async function withoutLocalGroups(
-  cluster: Cluster,
+  { cluster, targets, summary: { note, omit } }: RestoreContext,
   archived: readonly GroupConfigs[],
-  targets: readonly Target[],
-  { note, omit }: CopySummary,
 ): Promise<readonly GroupConfigs[]> {
   if (archived.length === 0) return [];
 
@@ -402,14 +377,9 @@ async function withoutLocalGroups(
  * Returns the number of records that the registry lacked. Rejects if it has its own schemas instead. With
  * `--no-schemas`, only reserves the archived IDs.
  */
-async function restoreSchemas(
-  cluster: Cluster,
-  source: RestoreSource,
-  archived: RegistrySnapshot | undefined,
-  targets: readonly Target[],
-  { schemasTopic, topics = [], signal, dryRun }: RestoreOptions,
-  summary: CopySummary,
-): Promise<number> {
+async function restoreSchemas(context: RestoreContext, { schemas: archived }: RestorePlan): Promise<number> {
+  const { cluster, source, targets, options, summary } = context;
+  const { schemasTopic, topics = [], signal, dryRun } = options;
   const registry = source.topics.findLast(({ role }) => role === 'schemas');
   const backup = source.later ?? source.earlier;
   if (registry === undefined || backup === undefined) return 0;
@@ -451,13 +421,7 @@ function hasExpiredRecords(
   return scans.some(({ firstTimestampMs = -1 }) => firstTimestampMs >= 0 && nowMs - firstTimestampMs > retentionMs);
 }
 
-async function copyRecords(
-  cluster: Cluster,
-  targets: readonly Target[],
-  { scans }: Cut,
-  endOf: (partition: SourcePartition) => number,
-  options: TransferOptions,
-): Promise<void> {
+async function copyRecords({ cluster, targets, options }: RestoreContext, { cut, endOf }: RestorePlan): Promise<void> {
   const jobs = targets.flatMap(({ source, topic }) =>
     source.partitions.map((partition) => {
       const last = partition.segments.findIndex(({ nextOffset }) => nextOffset >= endOf(partition));
@@ -469,7 +433,7 @@ async function copyRecords(
     jobs,
     { ...options, label: 'restoring', total },
     async ({ topic, partition, segments }, advance, signal) => {
-      const scan = scans.get(partition)!;
+      const scan = cut.scans.get(partition)!;
       const writer = await MirrorPartitionWriter.open(cluster, { topic, partition: partition.partition });
       for await (const chunk of readBatches({ ...partition, segments }, writer.endOffset, advance, signal)) {
         const selected = chunk.flatMap((batch) => scan.select(batch) ?? []);

@@ -138,19 +138,8 @@ async function copySelected(
       return kept.length === batch.count ? batch : withOnly(kept, batch);
     };
 
-    job.log = await copyLog(job, job.log, {
-      cluster,
-      archive,
-      segmentBytes: SEGMENT_BYTES,
-      signal,
-      advance,
-      onSegment: () => {},
-      onGap: () => {
-        job.hasGaps = true;
-      },
-      onRefusal: (reason) => refusals.set(partitionName(job), reason),
-      rewrite,
-    });
+    const ports = { cluster, archive, segmentBytes: SEGMENT_BYTES, signal, advance, refusals, rewrite };
+    job.log = await copyLog(job, job.log, ports);
   });
 
   // Fetch requests identify topics by name, so the records of a recreated topic may have been copied instead.

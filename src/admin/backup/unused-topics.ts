@@ -1,5 +1,5 @@
 /** A restore replaces topics that have never been used, such as those of an init file (ADR 0095). */
-import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
@@ -35,10 +35,10 @@ async function isEmpty(cluster: Cluster, { name, partitions }: TopicMetadata): P
 /** Blocks writes before it checks the topic again, so that no record is acknowledged and then deleted. */
 export async function deleteUnused(cluster: Cluster, name: string): Promise<void> {
   const [before] = await readTopics(cluster, (topic) => topic === name);
-  const setLimit = (value: string | null) => {
-    const change = { name: SIZE_LIMIT, value, configOperation: AlterConfigOp[value === null ? 'DELETE' : 'SET'] };
-    return cluster.retrying(() => alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, [change]));
-  };
+  const setLimit = (value: string | null) =>
+    cluster.retrying(() =>
+      alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, [{ name: SIZE_LIMIT, value }]),
+    );
   await setLimit('0');
   try {
     await awaitLimit(cluster, name, '0');

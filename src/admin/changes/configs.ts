@@ -76,7 +76,7 @@ export function configLosses(
   described: readonly DescribedConfig[],
   changes: readonly Omit<Effect, 'from'>[],
 ): string[] {
-  const writes = changes.map(({ name, to }) => ({ name, value: to, configOperation: AlterConfigOp.SET }));
+  const writes = changes.map(({ name, to }) => ({ name, value: to }));
   return effectsOf(configViews(described, 'topic'), writes).flatMap((each) => lossBy(each) ?? []);
 }
 

@@ -1,8 +1,9 @@
 /** Deletes groups and queues, and changes a queue's settings and dead letters. */
+
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { ignoring } from '../../client/errors.ts';
 import { committedOffsets } from '../../client/groups/committed-offsets.ts';
 import { deleteOffsets } from '../../client/groups/delete-offsets.ts';
 import { deleteGroup, findGroup } from '../../client/groups/groups.ts';
@@ -26,9 +27,7 @@ export function prepareGroupDeletion(cluster: Cluster, groupId: string) {
 
 async function planGroupDeletion(cluster: Cluster, groupId: string): Promise<Plan> {
   // A queue that awaits its first worker has no group yet.
-  const group = await findGroup(cluster, groupId).catch((failure: unknown) => {
-    if (!(failure instanceof KafkaError) || failure.error !== 'GROUP_ID_NOT_FOUND') throw failure;
-  });
+  const group = await findGroup(cluster, groupId).catch(ignoring('GROUP_ID_NOT_FOUND'));
   if (group === undefined || group.type === 'share') return planQueueDeletion(cluster, groupId);
 
   const committed = await committedOffsets(cluster, groupId, null);

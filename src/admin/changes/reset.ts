@@ -1,10 +1,12 @@
 /** Resets the offsets of a group or a queue. */
+
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { type OffsetSpec, resolveOffsets } from '../../client/consume/offset-spec.ts';
 import { listOffsets } from '../../client/consume/offsets.ts';
+import { ignoring } from '../../client/errors.ts';
 import { findGroup } from '../../client/groups/groups.ts';
 import { moveOffsets, positionsOf } from '../../client/groups/reset-offsets.ts';
 import type { TopicSelection } from '../../client/groups/topic-selection.ts';
@@ -92,10 +94,9 @@ function omissionWarning(covered: readonly string[]): string {
 
 /** A reset can create a group, even one with an empty ID, and needs no permission to describe the group's other topics. */
 async function subscriptionOf(cluster: Cluster, groupId: string) {
-  const group = await findGroup(cluster, groupId).catch((failure: unknown) => {
-    const expected = ['GROUP_ID_NOT_FOUND', 'INVALID_GROUP_ID', 'TOPIC_AUTHORIZATION_FAILED'];
-    if (!(failure instanceof KafkaError && expected.includes(failure.error))) throw failure;
-  });
+  const group = await findGroup(cluster, groupId).catch(
+    ignoring('GROUP_ID_NOT_FOUND', 'INVALID_GROUP_ID', 'TOPIC_AUTHORIZATION_FAILED'),
+  );
   const members = group?.members ?? [];
   // The topics that match a subscription's pattern appear only in its assignment.
   const subscribed = members.flatMap(({ topics, partitions }) => [...topics, ...partitions.map(({ topic }) => topic)]);

@@ -1,7 +1,8 @@
 /** Reads the ACLs of one cluster, and adds them to another. */
+
 import { type Acl, PatternType, ResourceType, WILDCARD } from '../../../protocol/acls.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { isError } from '../../client/errors.ts';
 import { countWhile } from '../../common/collections/binary-search.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
@@ -16,9 +17,8 @@ const ACLS_PER_REQUEST = 1000;
  */
 export function readAcls(cluster: Cluster, { isPermissionRequired = false } = {}): Promise<Acl[] | null> {
   return allAcls(cluster).catch((failure: unknown) => {
-    const isUnavailable = (error: string) =>
-      error === 'SECURITY_DISABLED' || (error === 'CLUSTER_AUTHORIZATION_FAILED' && !isPermissionRequired);
-    if (failure instanceof KafkaError && isUnavailable(failure.error)) return null;
+    if (isError(failure, 'SECURITY_DISABLED')) return null;
+    if (isError(failure, 'CLUSTER_AUTHORIZATION_FAILED') && !isPermissionRequired) return null;
     throw failure;
   });
 }

@@ -1,7 +1,6 @@
-import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/resources/configs.ts';
+import { ignoring } from '../../client/errors.ts';
+import { describeBroker } from '../../client/samsa/reports.ts';
 import { valuesOf } from './topics.ts';
 
 /** The sum of a config over all brokers. It is infinite if the user may not read it. */
@@ -13,14 +12,10 @@ export async function totalLimit(cluster: Cluster, key: string): Promise<number>
 export async function brokerLimits(cluster: Cluster, key: string): Promise<number[]> {
   const limits: number[] = [];
   for (const { nodeId } of (await cluster.retrying(() => cluster.metadata([]))).brokers) {
-    const broker = { type: ConfigResourceType.BROKER, name: String(nodeId) };
     const configs = await cluster
-      .retrying(() => describeConfigs(cluster, broker, { keys: [key] }))
-      .catch((failure: unknown) => {
-        if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return [];
-        throw failure;
-      });
-    limits.push(Number(valuesOf(configs)[key] ?? Number.POSITIVE_INFINITY));
+      .retrying(() => describeBroker(cluster, nodeId, [key]))
+      .catch(ignoring('CLUSTER_AUTHORIZATION_FAILED'));
+    limits.push(Number(valuesOf(configs ?? [])[key] ?? Number.POSITIVE_INFINITY));
   }
   return limits;
 }

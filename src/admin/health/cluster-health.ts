@@ -18,7 +18,7 @@ import { mirrorFindings } from '../mirror/mirror-status.ts';
 import { tierFindings } from '../tiers.ts';
 import { quorumOrReason } from './controllers.ts';
 import { backupFindings } from './last-backup.ts';
-import { logDirFindings, logDirSpaces, queryLogDirs } from './log-dir-health.ts';
+import { logDirFindings, queryLogDirs } from './log-dir-health.ts';
 import { machineFindings } from './machine-health.ts';
 import { MIN_ISR, partitionFindings, partitionsOf } from './partition-health.ts';
 import { isSilent, quorumFindings } from './quorum-health.ts';
@@ -138,7 +138,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     ...unlessSuperseded(partitionFindings(topics, minIsrs, { live, registered, adding }, control), reported!),
     ...(await reassignmentFindings(partitionsOf(topics, minIsrs, adding), sources)),
     ...(isComplete ? machineFindings(machines, topics, minIsrs) : []),
-    ...logDirFindings(logDirSpaces(logDirs), reported),
+    ...logDirFindings(logDirs, reported),
     ...(await tierFindings(cluster, logDirs.keys())),
     ...(await mirrorFindings(cluster, logDirs.keys(), timeoutMs)),
     ...[balancing!, reported!, backups!].flat(),

@@ -1,13 +1,12 @@
 /** Queries the controller quorum through a broker. */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import { DESCRIBE_QUORUM, type describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { throwIfFailed } from '../../client/errors.ts';
+import { isError, throwIfFailed } from '../../client/errors.ts';
 import { describeConfigs } from '../../client/resources/configs.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { Brokers } from './partition-health.ts';
@@ -61,8 +60,8 @@ export async function quorumOrReason(
       down: new Set([...brokers.registered].filter((id) => !brokers.live.has(id))),
     };
   } catch (failure) {
-    const isRefused = failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED';
-    const isLeaderless = failure instanceof KafkaError && failure.error === 'NOT_LEADER_OR_FOLLOWER';
+    const isRefused = isError(failure, 'CLUSTER_AUTHORIZATION_FAILED');
+    const isLeaderless = isError(failure, 'NOT_LEADER_OR_FOLLOWER');
     const why = isLeaderless ? 'no controller is active' : failure instanceof Error ? failure.message : failure;
     return {
       status: isRefused ? 'warning' : 'problem',

@@ -1,6 +1,5 @@
 /** Records and checks the time of a cluster's last backup, which `samsa backup` stores in a cluster-wide config. */
 
-import { AlterConfigOp } from '../../../protocol/constants.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/resources/configs.ts';
@@ -12,9 +11,7 @@ import { ALL_BROKERS } from '../excluded-brokers.ts';
 /** Stores the time of the backup in the cluster's configs. Does nothing on Apache Kafka. */
 export async function recordBackup(cluster: Cluster, timeMs: number): Promise<void> {
   if (!(await isSamsaCluster(cluster))) return;
-  await alterConfigs(cluster, ALL_BROKERS, [
-    { name: LAST_BACKUP, value: String(timeMs), configOperation: AlterConfigOp.SET },
-  ]);
+  await alterConfigs(cluster, ALL_BROKERS, [{ name: LAST_BACKUP, value: String(timeMs) }]);
 }
 
 /**

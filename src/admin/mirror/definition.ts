@@ -3,12 +3,12 @@
  * broker configs (ADR 0094).
  */
 
-import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/connection/client-config.ts';
 import { alterConfigs } from '../../client/resources/configs.ts';
 import { MIRROR_CLIENT_ID, MIRROR_FIELDS, type MirrorField, mirrorKey } from '../../common/config/mirror-keys.ts';
 import { topicMatcher } from '../copy/topics.ts';
+import { ALL_BROKERS } from '../excluded-brokers.ts';
 import { CLUSTER_SPECIFIC_NOTE } from './mirror-topics.ts';
 
 export interface MirrorDefinition {
@@ -31,8 +31,6 @@ export interface MirrorDefinition {
 }
 
 const MSK_HOST = /^[\w.-]+\.kafka(?:-serverless)?\.[a-z0-9-]+\.amazonaws\.com(?:\.cn)?$/;
-
-export const CLUSTER_DEFAULTS = { type: ConfigResourceType.BROKER, name: '' };
 
 /**
  * Parses a stored mirror definition. Throws `ClientConfigError` if it is malformed. The error message never quotes the
@@ -123,10 +121,9 @@ export function setMirrorFields(
 ): Promise<void> {
   const changes = MIRROR_FIELDS.flatMap((field) => {
     const value = fields[field];
-    const configOperation = value === null ? AlterConfigOp.DELETE : AlterConfigOp.SET;
-    return value === undefined ? [] : [{ name: mirrorKey(mirror, field), value, configOperation }];
+    return value === undefined ? [] : [{ name: mirrorKey(mirror, field), value }];
   });
-  return cluster.retrying(() => alterConfigs(cluster, CLUSTER_DEFAULTS, changes, { validateOnly }));
+  return cluster.retrying(() => alterConfigs(cluster, ALL_BROKERS, changes, { validateOnly }));
 }
 
 /** The field changes that withdraw a promotion request. */

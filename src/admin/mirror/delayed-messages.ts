@@ -27,7 +27,6 @@ import {
   lackOfRoom,
   type SchedulerLog,
 } from '../copy/pending-messages.ts';
-
 import type { MirrorTopic } from './mirror-topics.ts';
 
 /**

@@ -1,13 +1,13 @@
 /** Makes the offsets and configs of mirrored groups match the source (ADR 0094). */
-import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
+
+import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import { OFFSET_DELETE } from '../../../protocol/schema/47-offset-delete.ts';
 import { DELETE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
 import { groupByTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsetsOnce } from '../../client/consume/offsets.ts';
-import { throwIfFailed } from '../../client/errors.ts';
+import { isError, throwIfFailed } from '../../client/errors.ts';
 import { committedOffsets } from '../../client/groups/committed-offsets.ts';
 import { findGroup, listGroups } from '../../client/groups/groups.ts';
 import { alterConfigs, type ConfigChange } from '../../client/resources/configs.ts';
@@ -239,11 +239,7 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
         );
       }
 
-      const changes = different.filter(mayChange).map((name) => ({
-        name,
-        value: configs[name] ?? null,
-        configOperation: configs[name] === undefined ? AlterConfigOp.DELETE : AlterConfigOp.SET,
-      }));
+      const changes = different.filter(mayChange).map((name) => ({ name, value: configs[name] ?? null }));
       if (changes.length > 0) changed.set(group, changes);
     });
   }
@@ -266,10 +262,6 @@ async function syncConfigs(sync: GroupSync, groups: ReadonlySet<string>, shared:
     notes.push(`group configs are not copied, because the source's user lacks DESCRIBE_CONFIGS on ${someOf(hidden)}`);
   }
   return found;
-}
-
-function isError(failure: unknown, ...errors: readonly KafkaError['error'][]): failure is KafkaError {
-  return failure instanceof KafkaError && errors.includes(failure.error);
 }
 
 function isSame(wanted: GroupOffset, current: GroupOffset | undefined): boolean {

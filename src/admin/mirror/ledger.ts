@@ -1,10 +1,9 @@
 import { createHash } from 'node:crypto';
-import { AlterConfigOp } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs, describeConfigs } from '../../client/resources/configs.ts';
 import { ledgerPrefix } from '../../common/config/mirror-keys.ts';
 import { mapInSlices } from '../copy/limits.ts';
-import { CLUSTER_DEFAULTS } from './definition.ts';
+import { ALL_BROKERS } from '../excluded-brokers.ts';
 
 /** A hash has 72 bits, so that a source cannot craft an item that collides with one of this cluster's own. */
 const HASH_CHARS = 12;
@@ -56,10 +55,10 @@ export class Ledger {
       (_, at) => hashes.slice(at * HASHES_PER_CONFIG, (at + 1) * HASHES_PER_CONFIG).join() || 'empty',
     );
     const changes = values.flatMap((value, at) =>
-      value === this.#stored[at] ? [] : [{ name: this.#prefix + at, value, configOperation: AlterConfigOp.SET }],
+      value === this.#stored[at] ? [] : [{ name: this.#prefix + at, value }],
     );
     this.#stored = values.map(() => undefined);
-    await this.#cluster.retrying(() => alterConfigs(this.#cluster, CLUSTER_DEFAULTS, changes));
+    await this.#cluster.retrying(() => alterConfigs(this.#cluster, ALL_BROKERS, changes));
     this.#stored = values;
     this.#hashes = new Set(hashes);
   }
@@ -68,10 +67,10 @@ export class Ledger {
 /** Deletes the ledger of a promoted mirror, whose copies now belong to this cluster. */
 export function deleteLedger(cluster: Cluster, mirror: string): Promise<void> {
   return cluster.retrying(async () => {
-    const removals = (await describeConfigs(cluster, CLUSTER_DEFAULTS))
+    const removals = (await describeConfigs(cluster, ALL_BROKERS))
       .filter(({ name }) => name.startsWith(ledgerPrefix(mirror)))
-      .map(({ name }) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
-    if (removals.length > 0) await alterConfigs(cluster, CLUSTER_DEFAULTS, removals);
+      .map(({ name }) => ({ name, value: null }));
+    if (removals.length > 0) await alterConfigs(cluster, ALL_BROKERS, removals);
   });
 }
 

@@ -1,5 +1,5 @@
 import { ResourceType } from '../../../protocol/acls.ts';
-import { AlterConfigOp, ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { ConfigResourceType, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -246,11 +246,7 @@ export class MetadataSync {
     const changes = [...new Set([...configs.keys(), ...local.configs.keys()])]
       .filter((key) => isPortableConfig(key) && configs.get(key) !== local.configs.get(key))
       .filter((key) => queueTopics !== undefined || isOwn(key))
-      .map((key) => ({
-        name: key,
-        value: configs.get(key) ?? null,
-        configOperation: configs.has(key) ? AlterConfigOp.SET : AlterConfigOp.DELETE,
-      }));
+      .map((key) => ({ name: key, value: configs.get(key) ?? null }));
     if (changes.length > 0) await alterConfigs(destination, { type: ConfigResourceType.TOPIC, name }, changes);
   }
 

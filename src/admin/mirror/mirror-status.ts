@@ -1,4 +1,5 @@
 /** The state and lag of all mirrors, assembled from the topic configs and the brokers' reports. */
+
 import type { Advice } from '../../../protocol/samsa/advice.ts';
 import type { Finding, MirrorReport } from '../../../protocol/samsa/broker-reports.ts';
 import { RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
@@ -9,7 +10,7 @@ import { fromBrokers, readReport } from '../../client/samsa/reports.ts';
 import { type MirrorField, mirrorFields, PROMOTION_EXPIRY_MS } from '../../common/config/mirror-keys.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { count, shellCommand } from '../../common/text/wording.ts';
-import { CLUSTER_DEFAULTS } from './definition.ts';
+import { ALL_BROKERS } from '../excluded-brokers.ts';
 import { gapsOf, listMirrorTopics, type MirrorTopic } from './mirror-topics.ts';
 
 export const UNFINISHED_RESTORE_ADVICE = 'Run the same samsa restore command again to finish it, or delete its topics';
@@ -51,7 +52,7 @@ export interface MirrorStatus {
 
 /** Returns which config fields are set for each mirror. The brokers never reveal the values of these fields. */
 export async function readMirrorFields(cluster: Cluster): Promise<Map<string, ReadonlyMap<MirrorField, unknown>>> {
-  const configs = await cluster.retrying(() => describeConfigs(cluster, CLUSTER_DEFAULTS));
+  const configs = await cluster.retrying(() => describeConfigs(cluster, ALL_BROKERS));
   return mirrorFields(configs.map(({ name, value }) => [name, value]));
 }
 

@@ -3,7 +3,7 @@
  * original offsets (ADR 0093).
  */
 
-import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { MirrorTopicState } from '../../../protocol/samsa/mirror.ts';
 import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
@@ -170,22 +170,19 @@ export async function promoteTopics(
   names: readonly string[],
   onStopped?: (topics: readonly MirrorTopic[]) => Promise<void>,
 ): Promise<void> {
-  const { SET, DELETE } = AlterConfigOp;
   const alter = (name: string, changes: readonly ConfigChange[]) =>
     cluster.retrying(() => alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, changes));
 
   const topics = await listMirrorTopics(cluster, names);
   for (const { name } of topics) {
-    await alter(name, [{ name: MIRROR_TOPIC_KEYS.stopping, value: 'true', configOperation: SET }]).catch(
-      async (failure) => {
-        // Ignore the failure if the topic is no longer a mirror topic, which means that an earlier promotion attempt
-        // has finished in the meantime.
-        if ((await listMirrorTopics(cluster, [name])).length > 0) throw failure;
-      },
-    );
+    await alter(name, [{ name: MIRROR_TOPIC_KEYS.stopping, value: 'true' }]).catch(async (failure) => {
+      // Ignore the failure if the topic is no longer a mirror topic, which means that an earlier promotion attempt
+      // has finished in the meantime.
+      if ((await listMirrorTopics(cluster, [name])).length > 0) throw failure;
+    });
   }
 
-  const removals = Object.values(MIRROR_TOPIC_KEYS).map((name) => ({ name, value: null, configOperation: DELETE }));
+  const removals = Object.values(MIRROR_TOPIC_KEYS).map((name) => ({ name, value: null }));
   for (const { name: topic } of topics) {
     const { partitions } = await cluster.topic(topic);
     await inParallel(partitions, PARALLEL_STOPS, async ({ partitionIndex: partition }) => {

@@ -3,13 +3,12 @@
  * waits for the mirror to catch up (ADR 0094).
  */
 
-import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { PromotionSummary } from '../../../protocol/samsa/broker-reports.ts';
 import { RESTORE_MIRROR } from '../../../protocol/samsa/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { requestError } from '../../client/errors.ts';
-import { describeConfigs } from '../../client/resources/configs.ts';
+import { describeBroker } from '../../client/samsa/reports.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
@@ -139,8 +138,7 @@ function readBrokerPolicy(cluster: Cluster): Promise<{ hasConfigDir: boolean; ha
     const authorizer = 'authorizer.class.name';
     const policy = { hasConfigDir: false, hasAuthorizer: true };
     for (const { nodeId } of (await cluster.metadata([])).brokers) {
-      const broker = { type: ConfigResourceType.BROKER, name: String(nodeId) };
-      const values = valuesOf(await describeConfigs(cluster, broker, { keys: [configDir, authorizer] }));
+      const values = valuesOf(await describeBroker(cluster, nodeId, [configDir, authorizer]));
       policy.hasConfigDir ||= Boolean(values[configDir]);
       policy.hasAuthorizer &&= Boolean(values[authorizer]);
     }

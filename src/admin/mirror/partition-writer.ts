@@ -1,13 +1,14 @@
 /**
  * Lets a client outside the brokers append stored batches to a mirror partition at their original offsets (ADR 0093).
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { PRODUCE_BY_NAME_VERSION, produce } from '../../../protocol/produce.ts';
 import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
 import { MIRROR_TRANSACTIONAL_IDS, type MirrorRequest, mirrorAppends } from '../../../protocol/samsa/mirror.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { throwIfFailed } from '../../client/errors.ts';
+import { isError, throwIfFailed } from '../../client/errors.ts';
 import { deleteRecords } from '../partitions.ts';
 
 /**
@@ -56,8 +57,8 @@ export class MirrorPartitionWriter {
         this.#cluster.forgetLeader(this.#partition.topic, this.#partition.partition);
         // Make the error retriable. The offset is already committed, but a newly elected leader's high watermark may
         // not have reached it yet.
-        if (isOutOfRange(failure)) throw new KafkaError('OFFSET_NOT_AVAILABLE', failure.message, { cause: failure });
-        throw failure;
+        if (!isError(failure, 'OFFSET_OUT_OF_RANGE')) throw failure;
+        throw new KafkaError('OFFSET_NOT_AVAILABLE', failure.message, { cause: failure });
       }),
     );
   }
@@ -69,7 +70,7 @@ export class MirrorPartitionWriter {
         try {
           await sendMirrorOperation(this.#cluster, this.#partition, 'append', records);
         } catch (failure) {
-          if (!isOutOfRange(failure)) throw failure;
+          if (!isError(failure, 'OFFSET_OUT_OF_RANGE')) throw failure;
           // If the response to an earlier attempt was lost, the batches may already have been appended. After a leader
           // change, only some of them may remain.
           await this.#complete(records, baseOffset, nextOffset, failure);
@@ -86,10 +87,6 @@ export class MirrorPartitionWriter {
     if (first === undefined || endOffset < baseOffset) throw refusal;
     await sendMirrorOperation(this.#cluster, this.#partition, 'append', records.subarray(first.start));
   }
-}
-
-function isOutOfRange(failure: unknown): failure is KafkaError {
-  return failure instanceof KafkaError && failure.error === 'OFFSET_OUT_OF_RANGE';
 }
 
 /** Sends one operation to the partition leader with acks=all, and returns the offset at which it took effect. */

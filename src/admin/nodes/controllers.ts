@@ -1,11 +1,11 @@
 /** Lists the controllers of a cluster, and adds or removes voters (KIP-853). */
-import { ConfigResourceType } from '../../../protocol/constants.ts';
+
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { ADD_RAFT_VOTER } from '../../../protocol/schema/80-add-raft-voter.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { Address } from '../../client/connection/client-config.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { describeConfigs } from '../../client/resources/configs.ts';
+import { describeBroker } from '../../client/samsa/reports.ts';
 import { type Endpoint, parseEndpoints } from '../../common/config/listeners.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { newPlan } from '../changes/change.ts';
@@ -155,7 +155,7 @@ async function controllerListeners(cluster: Cluster, id: number): Promise<Endpoi
   const broker = (await cluster.metadata([])).brokers.find(({ nodeId }) => nodeId === id);
   if (broker === undefined) return undefined;
   const keys = ['process.roles', 'controller.listener.names', 'advertised.listeners', 'listeners'];
-  const configs = await describeConfigs(cluster, { type: ConfigResourceType.BROKER, name: `${id}` }, { keys });
+  const configs = await describeBroker(cluster, id, keys);
   const [roles = [], names = [], advertised = [], bound = []] = keys.map(
     (key) => configs.find(({ name }) => name === key)?.value?.match(/[^,\s]+/g) ?? [],
   );

@@ -1,5 +1,5 @@
 /** Removes a node from the quorum and unregisters it. Each step is idempotent. */
-import { ConfigResourceType } from '../../../protocol/constants.ts';
+
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { UNREGISTER_BROKER } from '../../../protocol/schema/64-unregister-broker.ts';
 import { REMOVE_RAFT_VOTER } from '../../../protocol/schema/81-remove-raft-voter.ts';
@@ -10,7 +10,7 @@ import {
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import { describeConfigs } from '../../client/resources/configs.ts';
+import { describeBroker } from '../../client/samsa/reports.ts';
 import { describeBrokers } from '../health/cluster-health.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
@@ -83,8 +83,7 @@ export async function checkMachineCanLeave(cluster: Cluster, id: number): Promis
 }
 
 async function hasAnyOn(cluster: Cluster, id: number, keys: string[]): Promise<boolean> {
-  const resource = { type: ConfigResourceType.BROKER, name: String(id) };
-  const configs = await cluster.retrying(() => describeConfigs(cluster, resource, { keys }));
+  const configs = await cluster.retrying(() => describeBroker(cluster, id, keys));
   return configs.some(({ value }) => value === 'true');
 }
 

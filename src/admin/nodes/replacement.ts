@@ -13,7 +13,7 @@ import { describeLogDirs, sizesIn } from '../../client/resources/log-dirs.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { suggest } from '../../common/text/advice.ts';
 import { count } from '../../common/text/wording.ts';
-import { asSteps, type RunOptions } from '../balance.ts';
+import type { RunOptions } from '../balance.ts';
 import type { PartitionLayout } from '../balancer/layout.ts';
 import { bytesOf } from '../balancer/shares.ts';
 import { newPlan, type Run } from '../changes/change.ts';
@@ -182,7 +182,7 @@ async function awaitReplicas(
   });
   const own = await replicasOf(cluster, id);
   // Include the replicas that are in sync, because an earlier run may have been killed while they were throttled.
-  const removal = { moves: own.map(copyOf), bytesPerSecond, onRemoved: asSteps(onEvent) };
+  const removal = { moves: own.map(copyOf), bytesPerSecond, onEvent };
   const unthrottle = () => cluster.retrying(() => removeReassignmentThrottles(cluster, removal));
 
   const all = own.filter((each) => isBehind(each, id));

@@ -285,7 +285,7 @@ export class AutoBalancer {
 
   async #executeReassignments({ cluster, ending: { signal } }: Term, { moves, bytesPerSecond }: Batch): Promise<void> {
     try {
-      await executeReassignments(cluster, moves, { bytesPerSecond, sparesOthers: true, signal, onProgress() {} });
+      await executeReassignments(cluster, moves, { bytesPerSecond, sparesOthers: true, signal, onEvent() {} });
     } catch (failure) {
       // Record the failure as a disturbance, so that the next round does not immediately restart reassignments that
       // someone else has cancelled.

@@ -1,11 +1,10 @@
 /** `samsa config`: shows and changes the configuration of topics, brokers, groups and other resources. */
 
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import { prepareConfigChange } from '../../admin/changes/configs.ts';
 import { readConfigViews } from '../../admin/config-views.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { MissingTopicError } from '../../client/errors.ts';
+import { isError, MissingTopicError } from '../../client/errors.ts';
 import { type ConfigChange, type ConfigResource, describeConfigs } from '../../client/resources/configs.ts';
 import { parseConfig, UsageError } from './arguments.ts';
 import { type ChangeFlags, runChange } from './change-command.ts';
@@ -90,9 +89,7 @@ export function resource(typeText: string, nameText: string): ConfigResource {
 /** Returns a `catch` handler that reports an unknown topic with the same error message that the other commands use. */
 function rethrowFor({ name }: ConfigResource): (failure: unknown) => never {
   return (failure) => {
-    throw failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION'
-      ? new MissingTopicError(name)
-      : failure;
+    throw isError(failure, 'UNKNOWN_TOPIC_OR_PARTITION') ? new MissingTopicError(name) : failure;
   };
 }
 
@@ -165,7 +162,7 @@ export async function unsetConfig(
   keys: readonly string[],
   flags: SetConfigFlags,
 ): Promise<void> {
-  const configs = keys.map((name) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
+  const configs = keys.map((name) => ({ name, value: null }));
   await alter(session, resource(typeText, nameText), configs, flags);
 }
 

@@ -13,7 +13,7 @@ import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import { describeBrokers } from '../../admin/health/cluster-health.ts';
 import { quorumOrReason } from '../../admin/health/controllers.ts';
 import { durabilityFindings } from '../../admin/health/durability.ts';
-import { logDirFindings, logDirSpaces, queryLogDirs } from '../../admin/health/log-dir-health.ts';
+import { logDirFindings, queryLogDirs } from '../../admin/health/log-dir-health.ts';
 import { machineFindings } from '../../admin/health/machine-health.ts';
 import { MIN_ISR, partitionFindings, partitionsOf } from '../../admin/health/partition-health.ts';
 import { reassignmentFindings, replicasBeingAdded } from '../../admin/health/reassignment-health.ts';
@@ -69,11 +69,10 @@ async function* resolve({ host }: Address, { network }: DiagnosisPorts): AsyncGe
     yield ok(found.includes(host) ? `${host} is an IP address` : `${host} resolves to ${found.join(', ')}`);
     return found;
   } catch (failure) {
-    yield {
-      status: 'problem',
-      text: `${host} does not resolve (${systemCode(failure) ?? failure})`,
-      advice: 'Correct the name, or add it to DNS or to the hosts file of this machine.',
-    };
+    yield problem(
+      `${host} does not resolve (${systemCode(failure) ?? failure})`,
+      'Correct the name, or add it to DNS or to the hosts file of this machine.',
+    );
     return [];
   }
 }
@@ -81,11 +80,11 @@ async function* resolve({ host }: Address, { network }: DiagnosisPorts): AsyncGe
 /** Checks whether the address accepts connections. Yields the findings and returns true if it does. */
 async function* reach(address: Address, config: ClientConfig, ports: DiagnosisPorts): AsyncGenerator<Finding, boolean> {
   try {
-    (await openSocket(address, config, ports)).close();
+    await probe(address, config, ports);
     yield ok(`${text(address)} accepts connections`);
     return true;
   } catch (failure) {
-    yield { status: 'problem', text: sentence(failure), advice: connectAdvice(failure, address) };
+    yield problem(sentence(failure), connectAdvice(failure, address));
     return false;
   }
 }
@@ -106,21 +105,19 @@ async function* handshake(
     if (failure instanceof KafkaError) {
       yield { status: 'problem', text: `${failure.error}: ${failure.message}`, ...saslAdvice(failure) };
     } else if (config.tls !== undefined && isCertificateError(failure)) {
-      yield { status: 'problem', text: sentence(failure), advice: certificateAdvice(failure, address) };
+      yield problem(sentence(failure), certificateAdvice(failure, address));
     } else if (config.tls === undefined && (await speaksTls(address, config, ports))) {
-      yield {
-        status: 'problem',
-        text: `${text(address)} requires TLS`,
-        advice: 'Set security.protocol=SSL (or SASL_SSL), and ssl.truststore.location to the certificate of its CA.',
-      };
+      yield problem(
+        `${text(address)} requires TLS`,
+        'Set security.protocol=SSL (or SASL_SSL), and ssl.truststore.location to the certificate of its CA.',
+      );
     } else if (config.tls !== undefined && (await speaksPlain(address, config, ports))) {
-      yield {
-        status: 'problem',
-        text: `${text(address)} speaks Kafka's protocol, but without TLS`,
-        advice: 'Set security.protocol=PLAINTEXT (or SASL_PLAINTEXT), or use the port of the TLS listener.',
-      };
+      yield problem(
+        `${text(address)} speaks Kafka's protocol, but without TLS`,
+        'Set security.protocol=PLAINTEXT (or SASL_PLAINTEXT), or use the port of the TLS listener.',
+      );
     } else {
-      yield { status: 'problem', text: sentence(failure), advice: identifyProtocol(failure) };
+      yield problem(sentence(failure), identifyProtocol(failure));
     }
     return undefined;
   }
@@ -133,21 +130,16 @@ async function* examineCluster(
   ports: DiagnosisPorts,
 ): AsyncGenerator<Finding | ApplicationFinding, void> {
   if (connection.versionOf(produceRequest) === undefined) {
-    yield {
-      status: 'problem',
-      text: `${text(address)} is a controller listener, which does not serve clients`,
-      advice: "Use a broker's listener (one in listeners= that is not in controller.listener.names).",
-    };
+    yield problem(
+      `${text(address)} is a controller listener, which does not serve clients`,
+      "Use a broker's listener (one in listeners= that is not in controller.listener.names).",
+    );
     return;
   }
 
   const metadata = await requestMetadata(connection);
   if (metadata instanceof Error) {
-    yield {
-      status: 'problem',
-      text: `the broker does not respond to Metadata requests: ${sentence(metadata)}`,
-      advice: METADATA_ADVICE,
-    };
+    yield problem(`the broker does not respond to Metadata requests: ${sentence(metadata)}`, METADATA_ADVICE);
     return;
   }
 
@@ -188,7 +180,7 @@ async function* examineCluster(
     const all = byRootCause([...findings, ...temporary, ...reported]);
     const isComplete = reachable.size === brokers.length && !isAnyUnknown(all, live);
     yield* isComplete ? all : all.filter(({ status }) => status !== 'ok');
-    yield* logDirFindings(logDirSpaces(logDirs), reported);
+    yield* logDirFindings(logDirs, reported);
     yield* await tierFindings(cluster, logDirs.keys());
 
     // A Metadata response lists only live brokers, so a broker that is not listed may still belong to the cluster but
@@ -229,26 +221,24 @@ async function* examineBroker(
       : `${why} If broker ${nodeId} is running, set its advertised.listeners to an address this machine can reach.`;
 
   if (host === '0.0.0.0' || host === '::') {
-    yield { status: 'problem', text: name, advice: advise('Clients cannot connect to that address.') };
+    yield problem(name, advise('Clients cannot connect to that address.'));
     return false;
   }
   if (isLocal(host) && !isLocal(given.host)) {
-    yield {
-      status: 'problem',
-      text: `${name}, which is a local address, although you connected through ${given.host}`,
-      advice: advise('Remote clients would connect to their own host.'),
-    };
+    yield problem(
+      `${name}, which is a local address, although you connected through ${given.host}`,
+      advise('Remote clients would connect to their own host.'),
+    );
     return false;
   }
 
   try {
     await ports.network.lookup(host);
   } catch (failure) {
-    yield {
-      status: 'problem',
-      text: `${name}, which does not resolve here (${systemCode(failure) ?? failure})`,
-      advice: advise('The name may exist only inside a container or another network.'),
-    };
+    yield problem(
+      `${name}, which does not resolve here (${systemCode(failure) ?? failure})`,
+      advise('The name may exist only inside a container or another network.'),
+    );
     return false;
   }
 
@@ -260,23 +250,21 @@ async function* examineBroker(
       failure instanceof ConnectionError && !isCertificateError(failure)
         ? connectAdvice(failure, advertised)
         : certificateAdvice(failure, advertised);
-    yield { status: 'problem', text: `${name}, but ${sentence(failure)}`, advice: advise(why) };
+    yield problem(`${name}, but ${sentence(failure)}`, advise(why));
     return false;
   }
 
   try {
     const response = await requestMetadata(connection);
     if (response instanceof Error) {
-      const problem = `${name}, which does not respond to Metadata requests: ${sentence(response)}`;
-      yield { status: 'problem', text: problem, advice: METADATA_ADVICE };
+      yield problem(`${name}, which does not respond to Metadata requests: ${sentence(response)}`, METADATA_ADVICE);
       return false;
     }
     if (!sameClusterId(response.clusterId ?? '', clusterId ?? '')) {
-      yield {
-        status: 'problem',
-        text: `${name}, which belongs to another cluster (${response.clusterId})`,
-        advice: advise('From this machine, the address leads to another cluster.'),
-      };
+      yield problem(
+        `${name}, which belongs to another cluster (${response.clusterId})`,
+        advise('From this machine, the address leads to another cluster.'),
+      );
       return false;
     }
 
@@ -297,20 +285,19 @@ async function requestMetadata(connection: BrokerConnection) {
   }
 }
 
-function openSocket(address: Address, config: ClientConfig, { clock, network }: DiagnosisPorts): Promise<ClientSocket> {
-  const { connectTimeoutMs } = config;
-  return ClientSocket.connect({ ...address, clock, network, connectTimeoutMs, maxFrameBytes: 1 });
+/** Opens a socket and closes it again. */
+async function probe(
+  address: Address,
+  { connectTimeoutMs }: ClientConfig,
+  ports: DiagnosisPorts,
+  tls?: ClientConfig['tls'],
+) {
+  const { clock, network } = ports;
+  (await ClientSocket.connect({ ...address, tls, clock, network, connectTimeoutMs, maxFrameBytes: 1 })).close();
 }
 
-async function speaksTls(address: Address, config: ClientConfig, { clock, network }: DiagnosisPorts): Promise<boolean> {
-  try {
-    const { connectTimeoutMs } = config;
-    const tls = { verifiesHostName: false };
-    (await ClientSocket.connect({ ...address, tls, clock, network, connectTimeoutMs, maxFrameBytes: 1 })).close();
-    return true;
-  } catch (failure) {
-    return isCertificateError(failure);
-  }
+function speaksTls(address: Address, config: ClientConfig, ports: DiagnosisPorts): Promise<boolean> {
+  return probe(address, config, ports, { verifiesHostName: false }).then(() => true, isCertificateError);
 }
 
 async function speaksPlain(address: Address, config: ClientConfig, ports: ClientPorts): Promise<boolean> {
@@ -342,6 +329,10 @@ function saslAdvice({ error }: KafkaError): Advice {
     default:
       return { advice: isRetriable(error) ? 'Try again in a moment.' : "Check the broker's log for the reason." };
   }
+}
+
+function problem(said: string, advice: string): Finding {
+  return { status: 'problem', text: said, advice };
 }
 
 function ok(said: string): Finding {

@@ -1,7 +1,6 @@
-import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { describeConfigs } from '../../client/resources/configs.ts';
+import { ignoring } from '../../client/errors.ts';
+import { describeBroker } from '../../client/samsa/reports.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 
 export interface ForceFlag {
@@ -34,13 +33,7 @@ export function brokerSetting(cluster: Cluster, key: string): Promise<string | u
       cluster.config.bootstrapServers.some((each) => each.host === host && each.port === port);
     const broker = brokers.find(isBootstrap) ?? brokers[0];
     if (broker === undefined) return undefined;
-    try {
-      const resource = { type: ConfigResourceType.BROKER, name: String(broker.nodeId) };
-      const configs = await describeConfigs(cluster, resource, { keys: [key] });
-      return configs.find(({ name }) => name === key)?.value ?? undefined;
-    } catch (failure) {
-      if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return undefined;
-      throw failure;
-    }
+    const configs = await describeBroker(cluster, broker.nodeId, [key]).catch(ignoring('CLUSTER_AUTHORIZATION_FAILED'));
+    return configs?.find(({ name }) => name === key)?.value ?? undefined;
   });
 }

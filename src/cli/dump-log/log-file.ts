@@ -117,7 +117,7 @@ class LogDump {
     try {
       for (const [record, offset] of recordsAtOffsets(batch)) {
         if (offset !== BigInt.asIntN(64, this.#lastRecordOffset + 1n)) {
-          this.#report.gap(source.path, String(this.#lastRecordOffset), String(offset));
+          this.#report.add('gap', source.path, String(this.#lastRecordOffset), String(offset));
         }
         this.#lastRecordOffset = offset;
         yield recordLine(batch, record, String(offset), this.#options);

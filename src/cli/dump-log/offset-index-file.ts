@@ -102,7 +102,7 @@ export function* dumpOffsetIndex(
         note(`the entry for offset ${offset} points to byte ${position}, where the log has no batch`);
       } else if (found.value.batch.lastOffset !== offset) {
         const logOffset = lastOffsetText(found.value.batch);
-        report.indexMismatch(path, String(offset), logOffset);
+        report.add('indexMismatch', path, String(offset), logOffset);
         note(`the entry for offset ${offset} points to the batch that ends at offset ${logOffset}`);
       }
     }
@@ -177,16 +177,16 @@ export function* dumpTimeIndex(
       const found = batchAt(log, entries === 0 ? 0 : offsets.at(entries - 1).position, offset);
       if (found === undefined || found.lastOffset !== offset) {
         const logOffset = found === undefined ? '-1' : lastOffsetText(found);
-        report.notFound(path, String(offset), logOffset);
+        report.add('notFound', path, String(offset), logOffset);
         note(`the entry for offset ${offset} matches no batch ending at that offset`);
       } else {
         const largest = largestTimestamp(found);
         if (largest !== timestamp) {
-          report.timeMismatch(path, String(timestamp), String(largest));
+          report.add('timeMismatch', path, String(timestamp), String(largest));
           note(`the entry for offset ${offset} has timestamp ${timestamp}, but its batch has ${largest}`);
         }
         if (before >= timestamp) {
-          report.outOfOrder(path, String(timestamp), String(before));
+          report.add('outOfOrder', path, String(timestamp), String(before));
           note(`the entry for offset ${offset} has timestamp ${timestamp}, not greater than the previous ${before}`);
         }
       }

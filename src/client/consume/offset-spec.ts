@@ -74,22 +74,10 @@ export async function resolveOffsets(
       const name = partitionName(each);
       const start = starts.get(name) ?? 0;
       const end = ends.get(name) ?? start;
-      return [name, Math.max(offsetWithin(spec, start, end, times?.get(name) ?? -1), start)];
+      const atTime = times?.get(name) ?? -1;
+      if (spec.kind === 'fromEnd') return [name, Math.max(end - spec.count, start)];
+      if (spec.kind === 'offset') return [name, Math.max(Math.min(spec.offset, end), start)];
+      return [name, Math.max(atTime < 0 ? end : atTime, start)];
     }),
   );
-}
-
-function offsetWithin(spec: OffsetSpec, start: number, end: number, atTime: number): number {
-  switch (spec.kind) {
-    case 'earliest':
-      return start;
-    case 'latest':
-      return end;
-    case 'offset':
-      return Math.min(spec.offset, end);
-    case 'fromEnd':
-      return end - spec.count;
-    case 'time':
-      return atTime < 0 ? end : atTime;
-  }
 }

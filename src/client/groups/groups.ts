@@ -11,7 +11,7 @@ import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection/connection-pool.ts';
 import { existing, listOffsets } from '../consume/offsets.ts';
-import { throwIfFailed } from '../errors.ts';
+import { isError, throwIfFailed } from '../errors.ts';
 import { type Listing, listCompletely } from '../resources/coordinator-listing.ts';
 import { removeQueueSettings } from '../share/queue-settings.ts';
 import { deleteRetryTopic, retryTopicOf } from '../share/retry-topic.ts';
@@ -104,7 +104,7 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
       for (const result of results) throwIfFailed(result, `group ${groupId}`);
     });
   } catch (failure) {
-    const isMissing = failure instanceof KafkaError && failure.error === 'GROUP_ID_NOT_FOUND';
+    const isMissing = isError(failure, 'GROUP_ID_NOT_FOUND');
     if (isMissing && (await couldBeQueue(cluster, groupId)) && (await deleteQueueRemains(cluster, groupId))) return;
     throw failure;
   }

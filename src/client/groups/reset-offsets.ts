@@ -1,8 +1,10 @@
 /** Resets the committed offsets of an empty consumer group, or the start offsets of an empty share group. */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { type OffsetSpec, resolveOffsets } from '../consume/offset-spec.ts';
+import { isError } from '../errors.ts';
 import { deliveriesOf, startOffsetOf } from '../share/deliveries.ts';
 import { retryTopicOf } from '../share/retry-topic.ts';
 import { alterShareOffsets, isShareGroup, shareOffsets } from '../share/share-offsets.ts';
@@ -14,11 +16,6 @@ export interface OffsetMove extends TopicPartition {
   readonly from: number | null;
   readonly to: number;
 }
-
-/**
- * The errors that a broker returns when a client outside the group tries to commit offsets while the group has members.
- */
-const OCCUPIED: ReadonlySet<string> = new Set(['UNKNOWN_MEMBER_ID', 'ILLEGAL_GENERATION', 'NON_EMPTY_GROUP']);
 
 /** Computes the offset changes needed to reset a group to `spec`, in the partitions that `positionsOf` returns. */
 export async function planReset(
@@ -76,7 +73,8 @@ export async function moveOffsets(cluster: Cluster, groupId: string, moves: read
     if (await isShareGroup(cluster, groupId)) await alterShareOffsets(cluster, groupId, offsets);
     else await commitOffsets(cluster, groupId, offsets);
   } catch (failure) {
-    if (!(failure instanceof KafkaError && OCCUPIED.has(failure.error))) throw failure;
+    // A broker returns these to a client outside the group while the group has members.
+    if (!isError(failure, 'UNKNOWN_MEMBER_ID', 'ILLEGAL_GENERATION', 'NON_EMPTY_GROUP')) throw failure;
     throw new KafkaError('NON_EMPTY_GROUP', `group ${groupId} has members; stop its consumers first`);
   }
 }

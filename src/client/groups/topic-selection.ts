@@ -1,6 +1,6 @@
-import { KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
+import { MissingPartitionError } from '../consume/start.ts';
 
 export interface TopicSelection {
   readonly topic: string;
@@ -17,12 +17,7 @@ export async function selectedPartitions(cluster: Cluster, selections: readonly 
     const named = selections.filter((each) => each.topic === topic);
     const wanted = new Set(named.flatMap((each) => each.partitions ?? indexes));
     const unknown = [...wanted].find((partition) => !indexes.includes(partition));
-    if (unknown !== undefined) {
-      throw new KafkaError(
-        'UNKNOWN_TOPIC_OR_PARTITION',
-        `${topic} has no partition ${unknown}; its partition count is ${all.length}`,
-      );
-    }
+    if (unknown !== undefined) throw new MissingPartitionError(topic, unknown, all.length);
     for (const partition of indexes) if (wanted.has(partition)) partitions.push({ topic, partition });
   }
   return partitions;

@@ -125,17 +125,15 @@ export class Queue<T = unknown> implements AsyncDisposable {
     if (topic === undefined || !this.topics.includes(topic)) {
       throw new TypeError(`set the topic option to a topic of queue ${this.name}: ${this.topics.join(' or ')}`);
     }
-    const { cluster } = this.#parts;
-    this.#sender ??= new Sender(cluster);
-    const sender = this.#sender;
-    try {
-      const produced = await produceMessages(given, (messages) => sender.send(topic, messages));
-      this.#declared ??= this.#declare();
-      return produced;
-    } catch (failure) {
-      throw explained(failure, cluster.config);
-    }
+    const produced = await this.#using(() => produceMessages(given, (messages) => this.#send(topic, messages)));
+    this.#declared ??= this.#declare();
+    return produced;
   }
+
+  readonly #send: Sender['send'] = (topic, messages) => {
+    this.#sender ??= new Sender(this.#parts.cluster);
+    return this.#sender.send(topic, messages);
+  };
 
   /**
    * Tells the brokers that the topic holds jobs, in case no worker has ever started. They take a queue without offsets
@@ -152,14 +150,8 @@ export class Queue<T = unknown> implements AsyncDisposable {
    * Cancels a delayed message by the `id` that `add` or `send` returned. Resolves with true if it will never be
    * delivered, and with false if it was already delivered or cancelled.
    */
-  async cancel(id: string): Promise<boolean> {
-    if (this.#isEnded) throw this.#closedError();
-    const { cluster } = this.#parts;
-    this.#sender ??= new Sender(cluster);
-    const sender = this.#sender;
-    return cancelScheduled(cluster, id, (topic, messages) => sender.send(topic, messages)).catch((failure: unknown) => {
-      throw explained(failure, cluster.config);
-    });
+  cancel(id: string): Promise<boolean> {
+    return this.#using((cluster) => cancelScheduled(cluster, id, this.#send));
   }
 
   /** Counts the waiting, active, delayed and dead messages. */

@@ -1,5 +1,5 @@
 /** Reads and changes configurations of topics, brokers and other resources. */
-import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_CONFIGS, type describeConfigsResponse } from '../../../protocol/schema/32-describe-configs.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../protocol/schema/44-incremental-alter-configs.ts';
@@ -17,7 +17,8 @@ export interface ConfigResource {
 export interface ConfigChange {
   readonly name: string;
   readonly value: string | null;
-  readonly configOperation: number;
+  /** Default: DELETE for a null value, and otherwise SET. */
+  readonly configOperation?: number;
 }
 
 export type DescribedConfig = Decoded<typeof describeConfigsResponse>['results'][number]['configs'][number];
@@ -81,7 +82,11 @@ export async function alterConfigs(
   { validateOnly = false } = {},
 ): Promise<void> {
   const { type: resourceType, name: resourceName } = resource;
-  const resources = [{ resourceType, resourceName, configs: [...changes] }];
+  const configs = changes.map((change) => ({
+    configOperation: change.value === null ? AlterConfigOp.DELETE : AlterConfigOp.SET,
+    ...change,
+  }));
+  const resources = [{ resourceType, resourceName, configs }];
   const result = await (await linkFor(cluster, resource)).send(INCREMENTAL_ALTER_CONFIGS, { resources, validateOnly });
   for (const response of result.responses) throwIfFailed(response, `IncrementalAlterConfigs for ${resourceName}`);
 }

@@ -4,6 +4,7 @@ import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { BrokerStatus, ReportName } from '../../../protocol/samsa/broker-reports.ts';
 import { DESCRIBE_BROKER_STATUS, statusFromWire } from '../../../protocol/samsa/schema/describe-broker-status.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../resources/configs.ts';
 import { sendIfSupported } from './send.ts';
@@ -25,7 +26,9 @@ export async function fromBrokers<T>(
 ): Promise<BrokerResponse<T>[]> {
   const ids = [...(brokers ?? (await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
   const late = new AbortController();
-  const timer = cluster.ports.clock.after(timeoutMs, () => late.abort(new Error('the broker did not respond')));
+  const timer = cluster.ports.clock.after(timeoutMs, () =>
+    late.abort(new ConnectionError('the broker did not respond')),
+  );
   const responses = await Promise.allSettled(ids.map((id) => unlessAborted(ask(id), late.signal)));
   timer.cancel();
   return responses.map((each, at) =>

@@ -1,13 +1,13 @@
 /** Gives a queue a backoff and a dead-letter topic, unless its user has decided otherwise. */
 
-import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { ConfigResourceType, ConfigSource, EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import { COPY_DEAD_LETTERS } from '../../../protocol/samsa/queues.ts';
 import { RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import type { Cluster } from '../cluster.ts';
-import { boundsOf } from '../consume/offsets.ts';
-import { throwIfFailed } from '../errors.ts';
+import { offsetsOf } from '../consume/offsets.ts';
+import { ignoring, isError, throwIfFailed } from '../errors.ts';
 import { alterConfigs } from '../resources/configs.ts';
 import { listFeatures } from '../resources/features.ts';
 import {
@@ -71,7 +71,7 @@ export async function applyFailureDefaults(
 ): Promise<KafkaError[]> {
   const keepsFailed = settings.deadLetterTopic !== '';
   const configs = await describeQueueConfigs(cluster, groupId).catch(async (cause: unknown) => {
-    if (!isGroupDenied(cause)) throw cause;
+    if (!isError(cause, 'GROUP_AUTHORIZATION_FAILED')) throw cause;
     if (!keepsFailed || (await isConfigured(cluster, groupId))) return undefined;
     throw wouldDiscard(groupDenied('DescribeConfigs', groupId, cause));
   });
@@ -112,10 +112,6 @@ function wouldDiscard(cause: KafkaError): KafkaError {
   return withEffect('the queue cannot keep jobs that keep failing', cause, ACCEPT_LOSS);
 }
 
-function isGroupDenied(failure: unknown): failure is KafkaError {
-  return failure instanceof KafkaError && failure.error === 'GROUP_AUTHORIZATION_FAILED';
-}
-
 function groupDenied(permission: string, groupId: string, cause: KafkaError): KafkaError {
   return new KafkaError(cause.error, `this user lacks the permission ${permission} for group ${groupId}`, { cause });
 }
@@ -128,11 +124,8 @@ async function isConfigured(cluster: Cluster, groupId: string): Promise<boolean>
   const body = { groups: [{ groupId, topics: [] }], asksLeader: true };
   const { groups } = await (await cluster.any()).send(DESCRIBE_SHARE_GROUP_OFFSETS, body);
   if (groups[0]?.isConfigured === true) return true;
-  const configs = await describeQueueConfigs(cluster, groupId).catch((cause: unknown) => {
-    if (isGroupDenied(cause)) return [];
-    throw cause;
-  });
-  return own(configs, CONFIG_OF.deadLetterTopic) !== undefined;
+  const configs = await describeQueueConfigs(cluster, groupId).catch(ignoring('GROUP_AUTHORIZATION_FAILED'));
+  return own(configs ?? [], CONFIG_OF.deadLetterTopic) !== undefined;
 }
 
 /** Makes a new group read the existing jobs. Unlike the config for that, its offsets need only the permission Read. */
@@ -141,12 +134,10 @@ async function startAtEarliest(cluster: Cluster, groupId: string, sources: reado
     throwIfFailed(found, `topic ${found.name}`);
     return found.partitions.map((_, partition) => ({ topic: found.name!, partition }));
   });
-  const bounds = await boundsOf(cluster, partitions);
-  const offsets = partitions.map((each, at) => ({ ...each, offset: bounds[at]![0] }));
-  await alterShareOffsets(cluster, groupId, offsets).catch((failure: unknown) => {
-    // Another worker has done the same, and joined.
-    if (!(failure instanceof KafkaError) || failure.error !== 'NON_EMPTY_GROUP') throw failure;
-  });
+  const starts = await offsetsOf(cluster, partitions, EARLIEST_TIMESTAMP);
+  const offsets = partitions.map((each, at) => ({ ...each, offset: starts[at]! }));
+  // Another worker may have done the same, and joined.
+  await alterShareOffsets(cluster, groupId, offsets).catch(ignoring('NON_EMPTY_GROUP'));
 }
 
 type Configs = Awaited<ReturnType<typeof describeQueueConfigs>>;
@@ -224,9 +215,9 @@ export async function writeQueueConfigs(
   name: string,
   changes: ReadonlyMap<string, string>,
 ): Promise<void> {
-  const operations = [...changes].map(([key, value]) => ({ name: key, value, configOperation: AlterConfigOp.SET }));
+  const operations = [...changes].map(([key, value]) => ({ name: key, value }));
   await alterConfigs(cluster, { type: ConfigResourceType.GROUP, name }, operations).catch((cause: unknown) => {
-    throw isGroupDenied(cause) ? groupDenied('AlterConfigs', name, cause) : cause;
+    throw isError(cause, 'GROUP_AUTHORIZATION_FAILED') ? groupDenied('AlterConfigs', name, cause) : cause;
   });
   await untilBrokersHave(cluster, name, changes);
 }

@@ -1,10 +1,10 @@
 /** Counts the messages of a queue by state, for the queue API, the CLI, the HTTP API and the console. */
 
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { boundsOf } from '../consume/offsets.ts';
+import { isError } from '../errors.ts';
 import type { Member } from '../groups/descriptions.ts';
 import { findGroup } from '../groups/groups.ts';
 import { describeConfigs } from '../resources/configs.ts';
@@ -230,9 +230,7 @@ async function partitionsOf(cluster: Cluster, queue: string, topics: readonly st
     const found = await existingTopic(cluster, topic).catch((failure: unknown) => {
       // Ignore an authorization error for the retry topic, because a queue that does not use it needs no permission for
       // it.
-      const isDenied = failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED';
-      if (isDenied && !topics.includes(topic)) return undefined;
-      throw failure;
+      if (!isError(failure, 'TOPIC_AUTHORIZATION_FAILED') || topics.includes(topic)) throw failure;
     });
     partitions.push(...(found?.partitions ?? []).map((_, partition) => ({ topic, partition })));
   }

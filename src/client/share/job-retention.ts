@@ -1,9 +1,11 @@
 /** Keeps a topic's limits from losing a job because it moved to a retry or dead-letter topic. */
-import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+
+import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { JOB_HEADROOM_BYTES, LARGE_JOB_BYTES } from '../../../protocol/samsa/queues.ts';
 import { DESCRIBE_DELAYED_MESSAGES } from '../../../protocol/samsa/schema/describe-delayed-messages.ts';
 import { type Cluster, yieldInBroker } from '../cluster.ts';
+import { ignoring } from '../errors.ts';
 import { alterConfigs, type DescribedConfig, describeConfigs } from '../resources/configs.ts';
 import { DEFAULT_RETENTION_MS } from '../resources/retention.ts';
 import { createTopic } from '../resources/topics.ts';
@@ -84,17 +86,11 @@ export async function fitExistingTopic(
 
   const bytes = await neededBytes(cluster, limits);
   if (bytes <= Number(limit.value)) return;
-  const change = { name: MESSAGE_BYTES, value: String(bytes), configOperation: AlterConfigOp.SET };
+  const change = { name: MESSAGE_BYTES, value: String(bytes) };
   // Without the permission, a job that does not fit stays where it is, and the error names this limit.
-  await alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, [change]).catch(ifTopicDenied(undefined));
-}
-
-/** A `catch` handler that returns `value` if the user lacks a permission on the topic. */
-export function ifTopicDenied<T>(value: T): (failure: unknown) => T {
-  return (failure) => {
-    if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return value;
-    throw failure;
-  };
+  await alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, [change]).catch(
+    ignoring('TOPIC_AUTHORIZATION_FAILED'),
+  );
 }
 
 /** Services that host Apache Kafka cap the limit, so there it only follows that of the sources. */
@@ -112,19 +108,15 @@ async function isSamsa(cluster: Cluster): Promise<boolean> {
 
 async function limitsOfAll(cluster: Cluster, names: readonly string[]): Promise<Limit[]> {
   const limits: Limit[] = [];
-  for (const name of names) limits.push(...(await limitsOf(cluster, name).catch(ifTopicDenied(KAFKA_DEFAULTS))));
+  for (const name of names) limits.push(...((await limitsOf(cluster, name)) ?? []));
   return limits;
 }
 
-async function limitsOf(cluster: Cluster, name: string): Promise<readonly Limit[]> {
+async function limitsOf(cluster: Cluster, name: string): Promise<readonly Limit[] | undefined> {
   await yieldInBroker(cluster);
-  try {
-    return await describeConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, { keys: LIMITS });
-  } catch (failure) {
-    const ignored = ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION'];
-    if (failure instanceof KafkaError && ignored.includes(failure.error)) return [];
-    throw failure;
-  }
+  return describeConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, { keys: LIMITS })
+    .catch(ignoring('TOPIC_AUTHORIZATION_FAILED'))
+    .then((limits) => limits ?? KAFKA_DEFAULTS, ignoring('UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION'));
 }
 
 /** A negative retention limit means unlimited. */

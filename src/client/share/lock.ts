@@ -68,8 +68,8 @@ export class Lock {
   #durationMs = 0;
   #expiresMs = 0;
   #timer: Timer | undefined;
-  /** Why the lock was lost. Undefined while it is held; null once an outcome has been confirmed. */
-  #lostBecause: KafkaError | null | undefined;
+  /** An error is the reason why the lock was lost. */
+  #state: 'held' | 'confirmed' | KafkaError = 'held';
 
   constructor({ partition, offset, durationMs, clock, send }: LockOptions) {
     this.partition = partition;
@@ -91,7 +91,8 @@ export class Lock {
 
   /** Why the record can no longer be acknowledged; undefined while the lock is held. */
   get refusal(): KafkaError | undefined {
-    if (this.#lostBecause !== null) return this.#lostBecause;
+    if (this.#state === 'held') return undefined;
+    if (this.#state !== 'confirmed') return this.#state;
     return new KafkaError('INVALID_RECORD_STATE', `${this.#name} is already acknowledged`);
   }
 
@@ -160,8 +161,8 @@ export class Lock {
 
   /** Invokes the listener once: with null when an outcome is confirmed, or with the reason the lock was lost. */
   onEnd(listener: (lostBecause: KafkaError | null) => void): void {
-    if (this.#lostBecause === undefined) this.#listeners.push(listener);
-    else listener(this.#lostBecause);
+    if (this.#state === 'held') this.#listeners.push(listener);
+    else listener(this.#state === 'confirmed' ? null : this.#state);
   }
 
   /**
@@ -170,7 +171,7 @@ export class Lock {
    */
   extend(durationMs: number): void {
     if (this.#clock.monotonic() >= this.#expiresMs) this.#expire();
-    if (this.#lostBecause === undefined) this.#lastFor(durationMs);
+    if (this.#state === 'held') this.#lastFor(durationMs);
   }
 
   #expire(): void {
@@ -200,8 +201,8 @@ export class Lock {
   }
 
   #end(lostBecause: KafkaError | null): void {
-    if (this.#lostBecause !== undefined) return;
-    this.#lostBecause = lostBecause;
+    if (this.#state !== 'held') return;
+    this.#state = lostBecause ?? 'confirmed';
     this.#timer?.cancel();
     this.beforeRelease = undefined;
     for (const listener of this.#listeners.splice(0)) listener(lostBecause);

@@ -1,5 +1,6 @@
 /** Queue settings are stored as share group configs, so they apply to workers in any language. */
-import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+
+import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { RESOLVED_TOPIC_SUFFIX, reservedNameProblem } from '../../../protocol/samsa/dead-letters.ts';
 import {
@@ -13,7 +14,7 @@ import { LIST_CONFIG_RESOURCES } from '../../../protocol/schema/74-list-config-r
 import { sleep } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Isolation } from '../consume/offsets.ts';
-import { throwIfFailed } from '../errors.ts';
+import { ignoring, isError, throwIfFailed, unlessDeleted } from '../errors.ts';
 import { alterConfigs, describeConfigs } from '../resources/configs.ts';
 import { createTopic } from '../resources/topics.ts';
 import { FIT_KEYS, fitExistingTopic, jobRetention } from './job-retention.ts';
@@ -207,10 +208,10 @@ export async function prepareQueue(
         settings[setting] !== undefined &&
         !wanted.has(key) &&
         current.get(key)?.configSource === ConfigSource.GROUP_CONFIG,
-    ).map(({ key }) => ({ name: key, value: null, configOperation: AlterConfigOp.DELETE }));
+    ).map(({ key }) => ({ name: key, value: null }));
     needsPermission ||= outdated.length > 0;
     const write = async (): Promise<void> => {
-      const operations = [...changes].map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
+      const operations = [...changes].map(([name, value]) => ({ name, value }));
       if (operations.length + outdated.length > 0) await alterConfigs(cluster, resource, [...operations, ...outdated]);
     };
     await write().catch((failure: unknown) => {
@@ -226,17 +227,12 @@ export async function prepareQueue(
       throw new KafkaError(cause.error, `retry settings beyond Apache Kafka's limits require Samsa: ${fix}`, { cause });
     }
     if (cause instanceof KafkaError && lacksBackoff(cause)) {
-      throw new KafkaError(
-        cause.error,
-        'this cluster does not support retry delays: omit maxRetryDelayMs and retryDelayMs',
-        {
-          cause,
-        },
-      );
+      const fix = 'omit maxRetryDelayMs and retryDelayMs';
+      throw new KafkaError(cause.error, `this cluster does not support retry delays: ${fix}`, { cause });
     }
-    if (cause instanceof KafkaError && cause.error === 'INVALID_CONFIG') throw withOptionNames(cause);
+    if (isError(cause, 'INVALID_CONFIG')) throw withOptionNames(cause);
 
-    if (!(cause instanceof KafkaError) || cause.error !== 'GROUP_AUTHORIZATION_FAILED') throw cause;
+    if (!isError(cause, 'GROUP_AUTHORIZATION_FAILED')) throw cause;
     const lack = `this user lacks the permissions DescribeConfigs and AlterConfigs for group ${groupId}`;
     if (needsPermission) {
       throw new KafkaError(cause.error, `the queue's settings cannot be written: ${lack}`, { cause });
@@ -268,13 +264,11 @@ export async function declareQueue(
  */
 export async function isDeclaredQueue(cluster: Cluster, name: string): Promise<boolean> {
   if ((await cluster.metadata([name])).topics[0]?.errorCode !== ErrorCode.NONE) return false;
-  return describeQueueConfigs(cluster, name).then(isQueue, (failure: unknown) => {
-    // Older versions of Apache Kafka have no group configs.
-    const isHidden =
-      failure instanceof KafkaError && ['GROUP_AUTHORIZATION_FAILED', 'INVALID_REQUEST'].includes(failure.error);
-    if (isHidden) return false;
-    throw failure;
-  });
+  // Older versions of Apache Kafka have no group configs.
+  const configs = await describeQueueConfigs(cluster, name).catch(
+    ignoring('GROUP_AUTHORIZATION_FAILED', 'INVALID_REQUEST'),
+  );
+  return isQueue(configs ?? []);
 }
 
 /**
@@ -314,11 +308,11 @@ export async function removeQueueSettings(cluster: Cluster, groupId: string): Pr
     if (!isQueue(configs)) return false;
     const removals = configs
       .filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG)
-      .map(({ name }) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
+      .map(({ name }) => ({ name, value: null }));
     await alterConfigs(cluster, resource, removals);
     return true;
   } catch (error) {
-    if (!(error instanceof KafkaError) || error.error !== 'GROUP_AUTHORIZATION_FAILED') throw error;
+    if (!isError(error, 'GROUP_AUTHORIZATION_FAILED')) throw error;
     return false;
   }
 }
@@ -383,10 +377,7 @@ export async function prepareDeadLetters(cluster: Cluster, name: string, sources
   const existing =
     topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
       ? undefined
-      : await describeConfigs(cluster, resource, { keys }).catch((failure: unknown) => {
-          if (failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined;
-          return lacking('DescribeConfigs', name)(failure);
-        });
+      : await describeConfigs(cluster, resource, { keys }).catch(unlessDeleted).catch(lacking('DescribeConfigs', name));
   if (existing === undefined) {
     const retention = await jobRetention(cluster, name, sources);
     const created = await createTopic(cluster, { name, configs: { ...retention, [DEAD_LETTERS_ALLOWED]: true } });
@@ -397,7 +388,7 @@ export async function prepareDeadLetters(cluster: Cluster, name: string, sources
     existing ?? (await describeConfigs(cluster, resource, { keys }).catch(lacking('DescribeConfigs', name)));
   await fitExistingTopic(cluster, { name, role: 'deadLetterTopic' }, configs, sources);
   if (configs.some((config) => config.name === DEAD_LETTERS_ALLOWED && config.value === 'true')) return;
-  const change = { name: DEAD_LETTERS_ALLOWED, value: 'true', configOperation: AlterConfigOp.SET };
+  const change = { name: DEAD_LETTERS_ALLOWED, value: 'true' };
   await alterConfigs(cluster, resource, [change]).catch(lacking('AlterConfigs', name));
 }
 
@@ -414,8 +405,7 @@ export class MissingPermission extends KafkaError {
 /** A `catch` handler that adds the name of the permission to an authorization error. */
 export function lacking(permission: string, topic: string): (cause: unknown) => never {
   return (cause) => {
-    const isDenied = cause instanceof KafkaError && cause.error === 'TOPIC_AUTHORIZATION_FAILED';
-    throw isDenied ? new MissingPermission(permission, topic, { cause }) : cause;
+    throw isError(cause, 'TOPIC_AUTHORIZATION_FAILED') ? new MissingPermission(permission, topic, { cause }) : cause;
   };
 }
 
@@ -423,11 +413,10 @@ export function lacking(permission: string, topic: string): (cause: unknown) => 
 export async function deadLetterPrefix(cluster: Cluster): Promise<string> {
   const { brokers } = await cluster.metadata([]);
   const broker = { type: ConfigResourceType.BROKER, name: String(brokers[0]?.nodeId) };
-  const found = await describeConfigs(cluster, broker, { keys: [DEAD_LETTER_PREFIX] }).catch((failure: unknown) => {
-    if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return null;
-    throw failure;
-  });
-  if (found === null) return '';
+  const found = await describeConfigs(cluster, broker, { keys: [DEAD_LETTER_PREFIX] }).catch(
+    ignoring('CLUSTER_AUTHORIZATION_FAILED'),
+  );
+  if (found === undefined) return '';
   if (found.length === 0) {
     throw new KafkaError('UNSUPPORTED_VERSION', 'deadLetterTopic needs Samsa or Apache Kafka 4.4 or later');
   }

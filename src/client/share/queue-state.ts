@@ -5,6 +5,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
+import { isError } from '../errors.ts';
 import { findGroup, type Group } from '../groups/groups.ts';
 import { describeConfigs } from '../resources/configs.ts';
 import { countDeadLetters } from './dead-letters.ts';
@@ -55,8 +56,7 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
 /** Like `findGroup`, but resolves with undefined for a queue that awaits its first worker, and so has no group yet. */
 export function findGroupUnlessDeclared(cluster: Cluster, groupId: string): Promise<Group | undefined> {
   return findGroup(cluster, groupId).catch(async (failure: unknown) => {
-    const isMissing = failure instanceof KafkaError && failure.error === 'GROUP_ID_NOT_FOUND';
-    if (isMissing && (await isDeclaredQueue(cluster, groupId))) return undefined;
+    if (isError(failure, 'GROUP_ID_NOT_FOUND') && (await isDeclaredQueue(cluster, groupId))) return undefined;
     throw failure;
   });
 }

@@ -2,7 +2,7 @@
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode } from '../../../protocol/errors.ts';
 import { RETRY_HEADER_KEYS, retryOriginOf } from '../../../protocol/samsa/retry-origin.ts';
 import {
   isScheduleHeader,
@@ -12,10 +12,11 @@ import {
 } from '../../../protocol/samsa/scheduling.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import type { Cluster } from '../cluster.ts';
+import { ignoring, isError } from '../errors.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
 import { describeConfigs } from '../resources/configs.ts';
 import { deleteTopics, ensureTopic, existingTopic } from '../resources/topics.ts';
-import { FIT_KEYS, fitExistingTopic, ifTopicDenied, jobRetention } from './job-retention.ts';
+import { FIT_KEYS, fitExistingTopic, jobRetention } from './job-retention.ts';
 import { alterShareOffsets, shareOffsets } from './share-offsets.ts';
 
 export { retryTopicOf };
@@ -33,8 +34,10 @@ export async function ensureRetryTopic(cluster: Cluster, queue: string, sources:
 
   await cluster.retrying(async () => {
     const resource = { type: ConfigResourceType.TOPIC, name };
-    const configs = await describeConfigs(cluster, resource, { keys: FIT_KEYS }).catch(ifTopicDenied([]));
-    await fitExistingTopic(cluster, { name, role: 'the retry topic' }, configs, sources);
+    const configs = await describeConfigs(cluster, resource, { keys: FIT_KEYS }).catch(
+      ignoring('TOPIC_AUTHORIZATION_FAILED'),
+    );
+    await fitExistingTopic(cluster, { name, role: 'the retry topic' }, configs ?? [], sources);
   });
 }
 
@@ -53,16 +56,13 @@ export async function mayReadRetryTopic(cluster: Cluster, queue: string): Promis
  */
 export async function storeRetryStartOffset(cluster: Cluster, queue: string): Promise<boolean> {
   const topic = retryTopicOf(queue);
-  const offsets = await shareOffsets(cluster, queue).catch((failure: unknown) => {
-    if (failure instanceof KafkaError && failure.error === 'GROUP_ID_NOT_FOUND') return [];
-    throw failure;
-  });
-  if (offsets.some((each) => each.topic === topic && each.offset !== null)) return true;
+  const offsets = await shareOffsets(cluster, queue).catch(ignoring('GROUP_ID_NOT_FOUND'));
+  if (offsets?.some((each) => each.topic === topic && each.offset !== null)) return true;
   try {
     await alterShareOffsets(cluster, queue, [{ topic, partition: 0, offset: 0 }]);
     return true;
   } catch (failure) {
-    if (failure instanceof KafkaError && failure.error === 'NON_EMPTY_GROUP') return false;
+    if (isError(failure, 'NON_EMPTY_GROUP')) return false;
     throw failure;
   }
 }

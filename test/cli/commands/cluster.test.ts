@@ -1,5 +1,6 @@
 import { afterAll, expect, test } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
+import { ErrorCode } from '../../../protocol/errors.ts';
 import { logDirFindings } from '../../../src/admin/health/log-dir-health.ts';
 import { partitionFindings } from '../../../src/admin/health/partition-health.ts';
 import { type QuorumReplica, quorumFindings } from '../../../src/admin/health/quorum-health.ts';
@@ -248,14 +249,16 @@ const quorum = (voters: readonly QuorumReplica[], more: Partial<Parameters<typeo
   });
 
 test('an offline or nearly full log directory is reported as a problem, with advice', () => {
-  const dir = (broker: number, usableBytes: number, isOffline = false) => ({
-    broker,
-    usableBytes,
-    isOffline,
-    path: '/data',
-    totalBytes: 10 ** 12,
-  });
-  expect(logDirFindings([dir(1, 10 ** 11), dir(2, 10 ** 6), dir(3, -1, true), dir(4, -1)])).toMatchObject([
+  const dirs = (usableBytes: number, errorCode: number = ErrorCode.NONE) => [
+    { errorCode, logDir: '/data', topics: [], usableBytes, totalBytes: 10 ** 12, isCordoned: false },
+  ];
+  const byBroker = new Map([
+    [1, dirs(10 ** 11)],
+    [2, dirs(10 ** 6)],
+    [3, dirs(-1, ErrorCode.KAFKA_STORAGE_ERROR)],
+    [4, dirs(-1)],
+  ]);
+  expect(logDirFindings(byBroker)).toMatchObject([
     {
       status: 'problem',
       text: expect.stringMatching(/broker 2 is nearly full/),

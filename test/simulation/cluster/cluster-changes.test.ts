@@ -192,7 +192,9 @@ test('the throttle also limits how many empty partitions are reassigned per seco
       bytesPerSecond: 3e6,
       mayResize: true,
       signal: new AbortController().signal,
-      onProgress: ({ length }) => arrivals.push([Math.floor((world.time.now() - startMs) / 1000), length]),
+      onEvent(event) {
+        if (event.type === 'progress') arrivals.push([Math.floor((world.time.now() - startMs) / 1000), event.done]);
+      },
     }),
   );
   expect(Object.fromEntries(arrivals)).toEqual({ 0: 3, 1: 6, 2: 9 });

@@ -66,7 +66,7 @@ class Drill extends BrokerCluster {
 
   /** Reassigns the partition in the way that all commands and the balancer do. */
   async moveTo(to: number[]): Promise<void> {
-    const options = { bytesPerSecond: 1e8, mayResize: true, signal: new AbortController().signal, onProgress() {} };
+    const options = { bytesPerSecond: 1e8, mayResize: true, signal: new AbortController().signal, onEvent() {} };
     await this.finish(
       executeReassignments(this.newClient(), [{ ...PLACE, from: this.replicas, to, bytes: 0 }], options),
     );

@@ -95,7 +95,7 @@ it('a reassignment to a broker that cannot read remote storage is cancelled, and
   await world.tiered();
   world.store.faults.lostBefore = 1;
   const move = { ...PARTITION, from: [1], to: [2], bytes: 1000 };
-  const options = { bytesPerSecond: 1e9, signal: new AbortController().signal, onProgress: () => {} };
+  const options = { bytesPerSecond: 1e9, signal: new AbortController().signal, onEvent() {} };
   await expect(world.within(executeReassignments(world.client, [move], options))).rejects.toThrow(
     'orders-0 was not moved: remote storage is failing on broker 2: the connection',
   );
