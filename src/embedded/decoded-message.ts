@@ -9,17 +9,15 @@ import type { DecodedMessage as JsonMessage, UsedSchema } from '../services/sche
  * 2^53 are strings. Any other is a `Buffer` or null.
  * @example const [order]: DecodedMessage[] = await broker.records('orders', { decode: true });
  */
-export interface DecodedMessage extends Omit<ConsumedMessage, 'key' | 'value'> {
+export interface DecodedMessage
+  extends Omit<ConsumedMessage, 'key' | 'value'>,
+    Pick<JsonMessage, 'keySchema' | 'valueSchema' | 'decodeError'> {
   readonly key: unknown;
   readonly value: unknown;
-  /** Set if the key was decoded. */
-  readonly keySchema?: UsedSchema;
-  /** Set if the value was decoded. */
-  readonly valueSchema?: UsedSchema;
 }
 
 export function toDecoded(message: JsonMessage): DecodedMessage {
-  const { topic, partition, offset, timestamp, key, value, headers, keySchema, valueSchema } = message;
+  const { topic, partition, offset, timestamp, key, value, headers, keySchema, valueSchema, decodeError } = message;
   // Spread syntax would take as long as parsing the value.
   const decoded: { -readonly [Name in keyof DecodedMessage]: DecodedMessage[Name] } = {
     topic,
@@ -32,6 +30,7 @@ export function toDecoded(message: JsonMessage): DecodedMessage {
   };
   if (keySchema) decoded.keySchema = keySchema;
   if (valueSchema) decoded.valueSchema = valueSchema;
+  if (decodeError) decoded.decodeError = decodeError;
   return decoded;
 }
 

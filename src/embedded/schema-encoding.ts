@@ -8,8 +8,8 @@ import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster } from '../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../client/messages.ts';
 import { stringifyExactly } from '../common/json/exact-integers.ts';
+import { LazyRegistry } from '../services/records/codec.ts';
 import { RegistryError } from '../services/schema-registry/errors.ts';
-import { SchemaRegistry, SchemaValues } from '../services/schema-registry/load.ts';
 import type { DecodedMessage, MessagePart, SchemaChoice } from '../services/schema-registry/wire.ts';
 import type { SchemaOptions } from './schema-options.ts';
 
@@ -25,8 +25,10 @@ export async function encodeMessages(
   topic: string,
   messages: readonly Message[],
   options: SchemaOptions,
-): Promise<Message[]> {
-  const registry = registryOf(broker);
+): Promise<readonly Message[]> {
+  const lazy = LazyRegistry.of(broker);
+  lazy.checkIsOn();
+  const registry = await lazy.load();
   const choose = async (part: MessagePart): Promise<SchemaChoice | undefined> => {
     const given = options[`${part}Schema`];
     if (given === undefined) return undefined;
@@ -53,9 +55,9 @@ export async function encodeMessages(
     ...(choices.valueSchema && { value: jsonOf(message.value) }),
   }));
 
-  const values = await SchemaValues.read(registry, cluster, { owner: OWNER });
+  const { encode } = await lazy.codec(cluster, { task: { owner: OWNER } }).encoder(topic, choices);
   const where = (at: number): string => (messages.length > 1 ? `messages[${at}].` : '');
-  return values.encodeAll(asJson, choices, { topic, maxBytes: 2 ** 31, where });
+  return encode(asJson, { maxBytes: 2 ** 31, where });
 }
 
 /** Replaces each key and value that has a schema with its JSON text. Others are left as they are. */
@@ -64,23 +66,8 @@ export async function decodeToJson(
   cluster: Cluster,
   messages: readonly ConsumedMessage[],
 ): Promise<DecodedMessage[]> {
-  const values = await SchemaValues.read(registryOf(broker), cluster, { owner: OWNER });
-  const decoded: DecodedMessage[] = [];
-  while (decoded.length < messages.length) {
-    const batch = await values.decodeBatch(messages, decoded.length, false);
-    if (batch.hasFailed) {
-      throw new KafkaError('INVALID_REQUEST', 'decoding exceeded its time or memory limit; read without decode');
-    }
-    for (const message of batch.messages) decoded.push(message);
-  }
-  return decoded;
-}
-
-function registryOf({ settings, timeBudget, sandbox }: Broker): SchemaRegistry {
-  if (settings.text('schema.registry') === 'off') {
-    throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
-  }
-  return new SchemaRegistry(settings.text('schema.registry.topic')!, timeBudget, sandbox);
+  const codec = LazyRegistry.of(broker).codec(cluster, { task: { owner: OWNER } });
+  return (await Array.fromAsync(codec.decode(messages))).flat();
 }
 
 /**

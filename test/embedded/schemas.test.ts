@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type EmbeddedBroker, type EmbeddedCluster, startBroker, startCluster } from '../../src/index.ts';
 // Preload the modules that are imported lazily, because compiling them during a test is slow.
 import '../../src/embedded/schema-encoding.ts';
+import '../../src/services/schema-registry/load.ts';
 import '../../src/services/http/server/http-server.ts';
 
 const LARGE = 2n ** 53n + 1n;
@@ -45,7 +46,9 @@ describe('reads with decode', () => {
   test('decode keys, also in a cluster, and leave records alone if there are no schemas', async () => {
     await using cluster = await startCluster();
     await cluster.produce('plain', { value: Buffer.from([0, 0, 0, 0, 1, 2]) });
-    expect(await cluster.records('plain', { decode: true })).toEqual(await cluster.records('plain'));
+    const [stored] = await cluster.records('plain');
+    const decodeError = 'the value has the schema ID 1, which is not in the registry';
+    expect(await cluster.records('plain', { decode: true })).toEqual([{ ...stored, decodeError }]);
     await cluster.produce('orders', { key: 'ada', value: 'tea' }, { keySchema: { schema: '"string"' } });
     expect(await cluster.records('orders', { decode: true })).toMatchObject([
       { key: 'ada', value: Buffer.from('tea') },

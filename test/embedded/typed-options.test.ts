@@ -6,6 +6,7 @@ import { startBroker } from '../../src/index.ts';
 // Preload this module. It is normally imported lazily, which is slow in tests because each module must be compiled
 // first.
 import '../../src/embedded/schema-encoding.ts';
+import '../../src/services/schema-registry/load.ts';
 
 const PRICE = { type: 'record', name: 'Price', fields: [{ name: 'cents', type: 'int' }] };
 

@@ -517,7 +517,11 @@ function addProduceCommand(program: Command, run: Run): void {
       '-D, --delimiter <text>',
       'the message delimiter (default: a line break), or with --csv the column delimiter (default: detected)',
     )
-    .option('-H, --header <key=value>', 'a header to add to every message', collect)
+    .option(
+      '-H, --header <key=value>',
+      'a header to add to every message; with --json, it replaces those of that name',
+      collect,
+    )
     .option(
       '-z, --compression <codec>',
       'none, gzip, snappy, lz4 or zstd',
@@ -611,7 +615,12 @@ function withMessageOptions(command: Command): Command {
     )
     .option('-Z, --null-keys', 'print a missing key as NULL, like a missing value')
     .option('--search <terms>', 'print only messages that match, as in the console: words, field:value, /regex/')
-    .option('--values <as>', 'how --json prints values: text, json or base64', choice('text', 'json', 'base64'), 'text')
+    .option(
+      '--values <as>',
+      'how --json prints values: text, json, base64, or decoded (JSON if there is a schema, else text)',
+      choice('text', 'json', 'base64', 'decoded'),
+      'text',
+    )
     .option('--decode', 'print keys and values that have a schema as JSON (default, except with --json)')
     .option('--no-decode', 'print keys and values as raw bytes')
     .option(

@@ -12,51 +12,34 @@ import type { Isolation } from '../../client/consume/offsets.ts';
 import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../../client/consume/partition-reader.ts';
 import { MissingPartitionError } from '../../client/consume/start.ts';
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
-import type { ConsumedMessage } from '../../client/messages.ts';
 import { count } from '../../common/text/wording.ts';
-import type { ValueFormat } from '../../services/records/json/json-values.ts';
-import { toExportedLines } from '../../services/records/messages/messages.ts';
 import { ExitCode } from '../exit-code.ts';
 import { parseOffset, UsageError } from './arguments.ts';
 import { type ClientFlags, clientProperties } from './client-properties.ts';
-import { messageFormat } from './message-format.ts';
-import { type PlainSchemaFlags, Schemas } from './schemas.ts';
+import { MessagePrinter, type PrintFlags } from './message-printer.ts';
 import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
-export interface ConsumeFlags extends ClientFlags, PlainSchemaFlags {
+export interface ConsumeFlags extends ClientFlags, PrintFlags {
   /** Where to start, and as in kcat also `e@TIME`, where to stop. */
   readonly offset?: readonly string[];
   readonly partition?: readonly number[];
-  readonly count?: number;
   readonly exitAtEnd?: boolean;
-  readonly format?: string;
-  readonly nullKeys?: boolean;
-  readonly values?: ValueFormat;
-  /**
-   * Whether to decode keys and values that were encoded with a schema. Defaults to true, except with `--json`, so that
-   * piping the JSON output to `samsa produce` reproduces the original bytes.
-   */
-  readonly decode?: boolean;
-  readonly schemasTopic?: string;
-  readonly search?: string;
   readonly group?: string;
   readonly isolation?: Isolation;
 }
 
 /** As in kcat and the console, so that a copy does not turn aborted records into ordinary ones. */
 const DEFAULT_ISOLATION = 'read_committed';
-const DEFAULT_FORMAT = '%s\\n';
 
-/** Prints a batch of messages. Resolves to false if standard output has been closed. */
-type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
-
-interface Export {
-  readonly print: Print;
-  /** A search shares this with `print`, so that they need only one registry and one sandbox thread. */
-  readonly schemas: Schemas;
-  /** Reports how far the command got before a signal stopped it, unless nothing else would have ended it. */
-  readonly reportInterruption: () => void;
+/** Partitions that are read directly, or as a member of a group. */
+interface Source {
+  poll(): Promise<readonly ReadBatch[]>;
+  /** Called for a batch that was not printed completely, with the first offset that was not. */
+  seek?(batch: ReadBatch, offset: number): void;
+  /** Called after each batch, with whether its partition has reached the end that the flags set. */
+  advance(batch: ReadBatch, hasEnded: boolean): void;
+  hasEnded(): boolean;
 }
 
 /**
@@ -65,33 +48,67 @@ interface Export {
  */
 export async function consume(given: Session, topics: readonly string[], flags: ConsumeFlags): Promise<number> {
   const session = reportingWaits(given);
-  const target = startExport(session, flags);
-  await target.schemas.setPlain(flags, topics);
+  const printer = await MessagePrinter.open(session, topics, flags, isEndless(flags));
   await reportRestores(session, topics, flags);
-  if (flags.group !== undefined) return consumeAsMember(session, topics, { ...flags, group: flags.group }, target);
-  return consumePartitions(session, topics, flags, target);
+  try {
+    const { group } = flags;
+    if (group !== undefined) return await consumeAsMember(session, topics, { ...flags, group }, printer);
+    return await printAll(session, await openPartitions(session, topics, flags), flags, printer);
+  } finally {
+    printer.report();
+  }
 }
 
-function startExport(session: Session, flags: ConsumeFlags): Export {
-  const schemas = new Schemas(session.cluster, flags.schemasTopic);
-  const print = printer(session, schemas, flags);
-  let printed = 0;
-  return {
-    schemas,
-    async print(messages) {
-      const isRead = await print(messages);
-      if (isRead) printed += messages.length;
-      return isRead;
-    },
-    reportInterruption() {
-      if (isEndless(flags)) return;
-      const effect = flags.group === undefined ? 'start over' : "continue from the group's last commit";
-      session.stderr.write(
-        'samsa: interrupted, so the output is incomplete\n' +
-          `This run printed ${count(printed, 'message')}. Repeat the command to ${effect}.\n`,
-      );
-    },
+/** Resolves to the exit code. */
+async function printAll(
+  session: Session,
+  source: Source,
+  flags: ConsumeFlags,
+  printer: MessagePrinter,
+): Promise<number> {
+  const { endMs = Number.POSITIVE_INFINITY } = rangeOf(flags);
+  const signal = session.printSignal(() => reportInterruption(session, flags, printer));
+  const reportTransaction = openTransactionReporter(session, flags);
+  const rewind = (batch: ReadBatch, printed: number): void => {
+    if (printed < batch.messages.length) source.seek?.(batch, batch.messages[printed]!.offset);
   };
+
+  while (!printer.isDone && !source.hasEnded()) {
+    if (signal.aborted) {
+      if (isEndless(flags) || !isInterrupted(signal)) break;
+      reportInterruption(session, flags, printer);
+      return ExitCode.FAILED;
+    }
+
+    const batches = await source.poll();
+    for (const [at, batch] of batches.entries()) {
+      // As in kcat, a partition ends at its first message that is too late, even if earlier timestamps follow it.
+      const stop = batch.messages.findIndex(({ timestamp }) => timestamp >= endMs);
+      const before = printer.printed;
+      await printer.print(stop < 0 ? batch.messages : batch.messages.slice(0, stop)).catch((failure: unknown) => {
+        for (const unprinted of batches.slice(at)) rewind(unprinted, 0);
+        throw failure;
+      });
+      rewind(batch, printer.printed - before);
+
+      // Compare the position with the partition's current end offset, so that `--exit-at-end` also reads messages that
+      // arrived after the command started, as kcat does.
+      const isAtEnd = flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset;
+      if (stop < 0) reportTransaction(batch);
+      source.advance(batch, stop >= 0 || isAtEnd);
+    }
+  }
+  return ExitCode.OK;
+}
+
+/** Reports how far the command got before a signal stopped it, unless nothing else would have ended it. */
+function reportInterruption({ stderr }: Session, flags: ConsumeFlags, { printed }: MessagePrinter): void {
+  if (isEndless(flags)) return;
+  const effect = flags.group === undefined ? 'start over' : "continue from the group's last commit";
+  stderr.write(
+    'samsa: interrupted, so the output is incomplete\n' +
+      `This run printed ${count(printed, 'message')}. Repeat the command to ${effect}.\n`,
+  );
 }
 
 function isolationOf({ env }: Session, flags: ConsumeFlags): Isolation {
@@ -104,13 +121,6 @@ function isolationOf({ env }: Session, flags: ConsumeFlags): Isolation {
 /** Whether only a signal or a closed pipe ends the command, so that neither leaves its output incomplete. */
 function isEndless(flags: ConsumeFlags): boolean {
   return flags.exitAtEnd !== true && flags.count === undefined && rangeOf(flags).endMs === undefined;
-}
-
-/** Returns the exit code of a command that was stopped before it reached its end or its count. */
-function reportStop({ reportInterruption }: Export, flags: ConsumeFlags, signal: AbortSignal): number {
-  if (isEndless(flags) || !isInterrupted(signal)) return ExitCode.OK;
-  reportInterruption();
-  return ExitCode.FAILED;
 }
 
 /** A topic returns no records until its restore is complete, so `--exit-at-end` would never reach its end. */
@@ -156,7 +166,7 @@ function readerOptions(session: Session, flags: ConsumeFlags): PartitionReaderOp
   return { isolation: isolationOf(session, flags), onRecreated, ...timeoutOf(session, flags) };
 }
 
-async function openReader(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<PartitionReader> {
+async function openPartitions(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<Source> {
   const { cluster } = session;
   const { start } = rangeOf(flags);
   const options = readerOptions(session, flags);
@@ -169,52 +179,17 @@ async function openReader(session: Session, topics: readonly string[], flags: Co
   } catch (failure) {
     throw failure instanceof MissingPartitionError ? new UsageError(failure.message) : failure;
   }
-  return reader;
-}
 
-async function consumePartitions(
-  session: Session,
-  topics: readonly string[],
-  flags: ConsumeFlags,
-  target: Export,
-): Promise<number> {
-  const { endMs = Number.POSITIVE_INFINITY } = rangeOf(flags);
-  const reader = await openReader(session, topics, flags);
   const offsets = new Map(reader.positions().map((each) => [partitionName(each), each.offset]));
-  const search =
-    flags.search === undefined
-      ? undefined
-      : (await import('./search.ts')).startSearch(session, target.schemas, flags.search, flags);
-
-  const signal = session.printSignal(target.reportInterruption);
-  const reportWait = transactionWaitReporter(session, flags);
-  let left = flags.count ?? Number.POSITIVE_INFINITY;
-  const hasMore = () => left > 0 && reader.positions().length > 0;
-  while (!signal.aborted && hasMore()) {
-    for (const batch of await reader.poll()) {
+  return {
+    poll: () => reader.poll(),
+    advance(batch, hasEnded) {
       reportDeleted(session, batch, offsets.get(partitionName(batch)) ?? -1);
       offsets.set(partitionName(batch), batch.nextOffset);
-      // As in kcat, a partition ends at its first message that is too late, even if earlier timestamps follow it.
-      const stop = batch.messages.findIndex(({ timestamp }) => timestamp >= endMs);
-      const inRange = stop < 0 ? batch.messages : batch.messages.slice(0, stop);
-      const messages = (await search?.select(inRange)) ?? inRange;
-      left = await printBatch({ ...batch, messages }, left, target.print);
-      if (stop >= 0) {
-        reader.drop(batch);
-        continue;
-      }
-      reportWait(batch);
-
-      // Compare the position with the partition's current end offset, so that `--exit-at-end` also reads messages that
-      // arrived after the command started, as kcat does.
-      if (flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset) {
-        reportOpenTransaction(session, batch);
-        reader.drop(batch);
-      }
-    }
-  }
-  search?.report();
-  return hasMore() ? reportStop(target, flags, signal) : ExitCode.OK;
+      if (hasEnded) reader.drop(batch);
+    },
+    hasEnded: () => reader.positions().length === 0,
+  };
 }
 
 /** The reader skips to the log start offset if retention overtakes it. */
@@ -225,27 +200,24 @@ function reportDeleted({ stderr }: Session, batch: ReadBatch, expectedOffset: nu
   }
 }
 
-function reportOpenTransaction({ stderr }: Session, batch: ReadBatch): void {
-  if (batch.endOffset < batch.highWatermark) {
-    stderr.write(
-      `samsa: ${partitionName(batch)} ends at offset ${batch.endOffset}, where a transaction is still open. ` +
-        'Later messages can be read once it commits or aborts.\n',
-    );
-  }
-}
-
-/** Explains only the first wait, because a topic with transactional producers nearly always has an open transaction. */
-function transactionWaitReporter({ stderr }: Session, { exitAtEnd }: ConsumeFlags): (batch: ReadBatch) => void {
-  let hasReported = false;
+/**
+ * Explains an open transaction once for each partition that `--exit-at-end` ends at one. Otherwise it explains only the
+ * first wait, because a topic with transactional producers nearly always has an open transaction.
+ */
+function openTransactionReporter({ stderr }: Session, { exitAtEnd }: ConsumeFlags): (batch: ReadBatch) => void {
+  const reported = new Set<string>();
   return (batch) => {
-    const isWaiting =
-      exitAtEnd !== true && batch.nextOffset >= batch.endOffset && batch.endOffset < batch.highWatermark;
-    if (!isWaiting || hasReported) return;
+    if (batch.nextOffset < batch.endOffset || batch.endOffset >= batch.highWatermark) return;
+    const name = partitionName(batch);
+    if (exitAtEnd === true ? reported.has(name) : reported.size > 0) return;
 
-    hasReported = true;
+    reported.add(name);
     stderr.write(
-      `samsa: waiting for an open transaction in ${partitionName(batch)}. ` +
-        'To see messages before it ends, use --isolation read_uncommitted.\n',
+      exitAtEnd === true
+        ? `samsa: ${name} ends at offset ${batch.endOffset}, where a transaction is still open. ` +
+            'Later messages can be read once it commits or aborts.\n'
+        : `samsa: waiting for an open transaction in ${name}. ` +
+            'To see messages before it ends, use --isolation read_uncommitted.\n',
     );
   };
 }
@@ -259,7 +231,7 @@ async function consumeAsMember(
   session: Session,
   topics: readonly string[],
   flags: ConsumeFlags & { readonly group: string },
-  target: Export,
+  printer: MessagePrinter,
 ): Promise<number> {
   const { cluster } = session;
   if (flags.partition !== undefined) {
@@ -290,7 +262,7 @@ async function consumeAsMember(
     offsetReset: start.kind,
   });
 
-  const code = await printAssigned(session, consumer, flags, target).catch(async (failure: unknown) => {
+  const code = await printAll(session, assignedTo(consumer, flags), flags, printer).catch(async (failure: unknown) => {
     await consumer.close();
     throw failure;
   });
@@ -305,75 +277,21 @@ async function consumeAsMember(
   return isEndless(flags) ? code : ExitCode.FAILED;
 }
 
-/** Prints the messages of the partitions that the group assigns. Resolves to the exit code. */
-async function printAssigned(
-  session: Session,
-  consumer: GroupConsumer,
-  flags: ConsumeFlags,
-  target: Export,
-): Promise<number> {
-  const signal = session.printSignal(target.reportInterruption);
-  const reportWait = transactionWaitReporter(session, flags);
-  const atEnd = new Map<string, ReadBatch>();
-  let left = flags.count ?? Number.POSITIVE_INFINITY;
-  while (left > 0) {
-    if (signal.aborted) return reportStop(target, flags, signal);
-
-    const batches = await consumer.poll().catch((failure: unknown) => {
-      // Without `--exit-at-end`, keep retrying until the cluster recovers. The error has already been printed.
-      if (flags.exitAtEnd === true || !isTransientFailure(failure)) throw failure;
-      return [];
-    });
-
-    for (const batch of batches) {
-      left = await printBatch(batch, left, target.print, (offset) => consumer.seek(batch, offset));
-      reportWait(batch);
-      if (batch.nextOffset >= batch.endOffset) atEnd.set(partitionName(batch), batch);
-      else atEnd.delete(partitionName(batch));
-    }
-
-    const mine = consumer.assignment();
-    if (flags.exitAtEnd === true && mine.length > 0 && mine.every((each) => atEnd.has(partitionName(each)))) {
-      for (const batch of atEnd.values()) {
-        reportOpenTransaction(session, batch);
-      }
-      break;
-    }
-  }
-  return ExitCode.OK;
-}
-
-/**
- * Prints at most `left` messages. Returns how many more may be printed, or 0 if standard output has been closed. Only
- * the messages that were printed count as consumed.
- */
-async function printBatch(
-  { messages }: ReadBatch,
-  left: number,
-  print: Print,
-  seek?: (offset: number) => void,
-): Promise<number> {
-  const wanted = messages.slice(0, left);
-  const isRead = wanted.length === 0 || (await print(wanted));
-  const printed = isRead ? wanted.length : 0;
-  if (printed < messages.length) seek?.(messages[printed]!.offset);
-  return isRead ? left - printed : 0;
-}
-
-function printer(session: Session, schemas: Schemas, flags: ConsumeFlags): Print {
-  const print = plainPrinter(session, flags);
-  if (!(flags.decode ?? !session.output.isJson)) return print;
-  return async (messages) => {
-    for await (const decoded of schemas.decode(messages)) if (!(await print(decoded))) return false;
-    return true;
+/** The partitions that the group assigns. Only the messages that were printed count as consumed. */
+function assignedTo(consumer: GroupConsumer, { exitAtEnd }: ConsumeFlags): Source {
+  const ended = new Map<string, boolean>();
+  return {
+    poll: () =>
+      consumer.poll().catch((failure: unknown) => {
+        // Without `--exit-at-end`, keep retrying until the cluster recovers. The error has already been printed.
+        if (exitAtEnd === true || !isTransientFailure(failure)) throw failure;
+        return [];
+      }),
+    seek: (batch, offset) => consumer.seek(batch, offset),
+    advance: (batch, hasEnded) => void ended.set(partitionName(batch), hasEnded),
+    hasEnded() {
+      const mine = consumer.assignment();
+      return mine.length > 0 && mine.every((each) => ended.get(partitionName(each)));
+    },
   };
-}
-
-function plainPrinter({ output }: Session, flags: ConsumeFlags): Print {
-  if (output.isJson) {
-    const values = flags.values ?? 'text';
-    return (messages) => output.raw(toExportedLines(messages, values));
-  }
-  const format = messageFormat(flags.format ?? DEFAULT_FORMAT, flags);
-  return (messages) => output.raw(format(messages));
 }

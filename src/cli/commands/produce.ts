@@ -23,7 +23,7 @@ import { explain, isAbort } from './explain.ts';
 import { ImportProgress } from './import-progress.ts';
 import { delimiterBytes, type InputFlags, ProduceInput } from './produce-input.ts';
 import { retentionCheck } from './retention-check.ts';
-import { hasSchema, Schemas } from './schemas.ts';
+import { encoderOf, hasSchema } from './schemas.ts';
 import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
@@ -85,7 +85,7 @@ export async function produce(
   const { partitions } = await cluster.topic(topic, true);
   const target = { topic, partitioner, numPartitions: partitions.length };
   const parse = flags.parseLine ?? (await lineParser(session, target, flags));
-  const encode = await new Schemas(cluster, flags.schemasTopic).encoder(topic, flags);
+  const encode = await encoderOf(cluster, topic, flags);
   const checkRetention = flags.allowExpired === true ? undefined : retentionCheck(cluster, topic);
 
   /** Converts a batch to messages. A line that cannot be sent stops the import, or is left out with its outcome. */
@@ -344,11 +344,15 @@ async function lineParser(session: Session, target: Target, flags: ProduceFlags)
   };
 }
 
+function headersOf({ header = [] }: ProduceFlags): { key: string; value: Buffer }[] {
+  return header.map(parseAssignment).map(([key, value]) => ({ key, value: Buffer.from(value) }));
+}
+
 function textMessage(flags: ProduceFlags): (line: Buffer) => Message {
   const { partition, key, emptyAsNull = false } = flags;
   const keyDelimiter =
     flags.keyDelimiter === undefined ? undefined : delimiterBytes(flags.keyDelimiter, '--key-delimiter');
-  const headers = (flags.header ?? []).map(parseAssignment).map(([name, value]) => ({ key: name, value }));
+  const headers = headersOf(flags);
   const orNull = (bytes: Buffer): Buffer | null => (emptyAsNull && bytes.length === 0 ? null : bytes);
   const needle = keyDelimiter && needleOf(keyDelimiter);
   return (line) => {
@@ -375,15 +379,16 @@ interface Target {
  * or is partitioned by key if the topic has no such partition.
  */
 async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFlags): Promise<LineParser> {
-  const { samePartition = false, key: givenKey, keyDelimiter, header, emptyAsNull } = flags;
-  if ([givenKey, keyDelimiter, header, emptyAsNull].some((flag) => flag !== undefined)) {
+  const { samePartition = false, key: givenKey, keyDelimiter, emptyAsNull } = flags;
+  if ([givenKey, keyDelimiter, emptyAsNull].some((flag) => flag !== undefined)) {
     throw new UsageError(
-      '--key, --key-delimiter, --header and --empty-as-null cannot be used with --json: set these fields on each line',
+      '--key, --key-delimiter and --empty-as-null cannot be used with --json: set these fields on each line',
     );
   }
 
   // It imports Ajv, which would slow down the start of every command.
   const { parseJsonLine } = await import('../../services/records/messages/json-lines.ts');
+  const givenHeaders = headersOf(flags);
   let needsNote = target.numPartitions > 1;
   const originalPartition = originalPartitions({ stderr }, target);
   return (line, number) => {
@@ -407,6 +412,8 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
     const partition = samePartition ? sourcePartition : flags.partition;
     const timestamp = flags.newTimestamps === true ? undefined : sourceTimestamp;
     const message = toMessage({ key, value, headers, timestamp, partition }, `${where}: `);
+    const kept = message.headers.filter((header) => !givenHeaders.some((given) => given.key === header.key));
+    message.headers = [...kept, ...givenHeaders];
     if (partition !== undefined || target.partitioner !== undefined) {
       return message;
     }

@@ -17,7 +17,7 @@ import { ExitCode } from '../exit-code.ts';
 import { readTextArgument, UsageError } from './arguments.ts';
 import { type ChangeFlags, showDryRun } from './change-command.ts';
 import { isConfirmed } from './confirm.ts';
-import { choiceOf, type PlainSchemaFlags, plainChoiceOf, Schemas, TASK_OPTIONS } from './schemas.ts';
+import { choiceOf, type PlainSchemaFlags, plainChoiceOf, registryOf, TASK_OPTIONS } from './schemas.ts';
 import type { Session } from './session.ts';
 import { brokerSetting, type ForceFlag, schemasTopicOf } from './system-topics.ts';
 
@@ -233,7 +233,7 @@ export async function deleteSchemas(session: Session, names: readonly string[], 
 }
 
 async function open({ cluster }: Session, { schemasTopic }: RegistryFlags) {
-  const registry = await new Schemas(cluster, schemasTopic ?? (await schemasTopicOf(cluster))).registry();
+  const registry = await registryOf(cluster, schemasTopic ?? (await schemasTopicOf(cluster))).load();
   const queries = await import('../../services/schema-registry/load.ts');
   return { ...queries, registry, state: await registry.store.read(cluster) };
 }

@@ -8,6 +8,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { ClientExecutor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { Login } from '../../common/security/sasl-mechanism.ts';
+import type { RecordCodec } from '../records/codec.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
 import type { Idempotency } from './idempotency/idempotency.ts';
 import type { MessageMemory } from './messages/message-memory.ts';
@@ -86,6 +87,8 @@ export interface HttpContext {
   checkMayUseConsumer(request: FastifyRequest, address: string): void;
   /** Returns this broker's schema registry, loading it on first use. */
   schemaRegistry(): Promise<SchemaRegistry>;
+  /** Returns a new codec that acts as the request's user. */
+  codecOf(request: FastifyRequest): Promise<RecordCodec>;
   /** Registers a callback that runs, and is awaited, when the broker is reset. */
   onReset(forget: () => Promise<void>): void;
   /** Registers a callback that a graceful shutdown runs and awaits. It must not reject. */

@@ -23,9 +23,8 @@ import { splitList } from '../../common/config/value.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ANONYMOUS, splitPrincipal } from '../../common/security/principal.ts';
 import { shellCommand } from '../../common/text/wording.ts';
+import { LazyRegistry } from '../records/codec.ts';
 import { RegistryError } from '../schema-registry/errors.ts';
-import type { SchemaRegistry } from '../schema-registry/registry.ts';
-import type { SchemaValues } from '../schema-registry/values.ts';
 import { PARTS } from '../schema-registry/wire.ts';
 import { AppliedDeclarations, INIT_APPLIED } from './applied-declarations.ts';
 import { type Declarations, type DeclaredTopic, declarationsOf, type InitDeclaration } from './declarations.ts';
@@ -198,7 +197,7 @@ class InitRun {
   readonly #logger: Logger;
   readonly #createdTopics: Set<string>;
   readonly #applied: AppliedDeclarations;
-  #registry: Promise<SchemaRegistry> | undefined;
+  readonly #registry: LazyRegistry;
 
   constructor(
     declared: Declared,
@@ -210,6 +209,7 @@ class InitRun {
     this.#declared = declared;
     this.#createdTopics = createdTopics;
     this.#broker = broker;
+    this.#registry = LazyRegistry.of(broker);
     this.#client = client;
     this.#options = options;
     this.#logger = broker.loggerNamed('samsa.broker');
@@ -422,7 +422,7 @@ class InitRun {
       throw new KafkaError('INVALID_REPLICATION_FACTOR', why);
     });
     const [registry, { registerAfterRestore, registerIfMissing, saveIfMissing }] = await Promise.all([
-      this.#schemas(),
+      this.#registry.load(),
       import('./declared-schemas.ts'),
     ]);
     const versions = new Map<string, number>();
@@ -455,14 +455,6 @@ class InitRun {
         if (outcome === 'removed') this.#warnRemoved(plain, name);
       }
     });
-  }
-
-  #schemas(): Promise<SchemaRegistry> {
-    const { settings, timeBudget, sandbox } = this.#broker;
-    this.#registry ??= import('../schema-registry/load.ts').then(
-      ({ SchemaRegistry }) => new SchemaRegistry(schemasTopicOf(settings), timeBudget, sandbox),
-    );
-    return this.#registry;
   }
 
   async #seed(topic: DeclaredTopic): Promise<void> {
@@ -521,22 +513,14 @@ class InitRun {
 
   async *#encode(topic: DeclaredTopic): AsyncGenerator<readonly Message[]> {
     const { cluster } = this.#client;
-    const { keySchema, valueSchema, conversion } = topic;
-    const values = (keySchema ?? valueSchema) && (await this.#schemaValues());
+    const { encode } = await this.#registry.codec(cluster, { task: { owner: 'init' } }).encoder(topic.name, topic);
     for (const { start, records } of topic.records.groups()) {
       // A large file must not keep the broker from sending heartbeats.
       if (start > 0) await nextIteration(cluster.ports.clock);
 
       const where = (at: number): string => `records[${start + at}].`;
-      yield values
-        ? await values.encodeAll(records, topic, { topic: topic.name, maxBytes: 2 ** 31, where, conversion })
-        : records;
+      yield await encode(records, { maxBytes: 2 ** 31, where, conversion: topic.conversion });
     }
-  }
-
-  async #schemaValues(): Promise<SchemaValues> {
-    const loaded = await import('../schema-registry/load.ts');
-    return loaded.SchemaValues.read(await this.#schemas(), this.#client.cluster, { owner: 'init' });
   }
 
   /**

@@ -10,4 +10,4 @@ export { SchemaRegistry } from './registry.ts';
 export { isSchemaFile, readSchemaFiles } from './schema-files.ts';
 export { configIn, updateConfig } from './settings.ts';
 export { withoutAlias } from './store/state.ts';
-export { decodeMessages, SchemaValues } from './values.ts';
+export { SchemaValues } from './values.ts';

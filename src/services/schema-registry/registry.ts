@@ -13,7 +13,7 @@ import { filtered, inAllContexts, LATEST, newestFirst, subjectNotFound, tombston
 import { checkWritable, configIn, modeIn } from './settings.ts';
 import { contextRecord, type SchemaVersion, schemaKey, schemaRecord, sortedJson } from './store/records.ts';
 import { type RegistryState, referredSubject, withoutAlias } from './store/state.ts';
-import { type Decision, SchemaStore } from './store/store.ts';
+import type { Decision, SchemaStore } from './store/store.ts';
 import { checkSubject, contextOf, DEFAULT_CONTEXT } from './subjects.ts';
 
 /** A schema as sent by a client. A reference's version may be `LATEST`. */
@@ -58,11 +58,11 @@ export class SchemaRegistry {
   readonly #sandbox: Sandbox;
   readonly #identities: Identities = new WeakMap();
 
-  constructor(topic: string, timeBudget: TimeBudget, sandbox: Sandbox, maxValueBytes = 256 * 1024) {
+  constructor(store: SchemaStore, timeBudget: TimeBudget, sandbox: Sandbox, maxValueBytes = 256 * 1024) {
     this.maxValueBytes = maxValueBytes;
     this.timeBudget = timeBudget;
     this.#sandbox = sandbox;
-    this.store = new SchemaStore(topic, timeBudget);
+    this.store = store;
   }
 
   parser({ owner, timeoutMs }: TaskOptions): SchemaParser {

@@ -32,6 +32,8 @@ export const SCHEMA_TYPES = [...FORMATS.keys()];
  */
 const MAX_PRINTED_LENGTH = 4 * 1024 * 1024;
 const MAX_MESSAGE_LENGTH = 4096;
+/** This is shorter, because every value of a batch can have a reason why it was not decoded. */
+const MAX_REASON_LENGTH = 200;
 /** The approximate memory usage of a parsed schema, per source character. */
 const BYTES_PER_CHARACTER = 20;
 /** The JSON text of a small value may have at most `MIN_TEXT_BYTES`, plus this many for each byte of the encoded value. */
@@ -171,6 +173,8 @@ export interface DecodedValues {
   readonly declared: Packed | undefined;
   /** The Protobuf message type and the framing, by the index of each value that differs in them from the one before. */
   readonly uses: ReadonlyMap<number, Pick<UsedSchema, 'message' | 'framing'>>;
+  /** Why a value was not decoded, by its index. */
+  readonly failures: ReadonlyMap<number, string>;
 }
 
 /** Decodes values to JSON text: at least one, and then as many as fit the budget. */
@@ -187,6 +191,7 @@ function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
   const decode = schema.decoder(texts.output, plain);
   const decodeDeclared = input.isSearch ? schema.declaredNamesDecoder?.(declared.output, plain) : undefined;
   const uses = new Map<number, Pick<UsedSchema, 'message' | 'framing'>>();
+  const failures = new Map<number, string>();
 
   let last: PlainUse = {};
   for (let index = 0, spentBytes = 0; index < countOf(values) && spentBytes < input.budgetBytes; index++) {
@@ -208,7 +213,9 @@ function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
         uses.set(index, { message, framing });
         last = { message, framing };
       }
-    } catch {
+    } catch (cause) {
+      const why = plain?.frame?.whyForeign?.(bytes, start, end) ?? messageOf(cause);
+      failures.set(index, abridged(why, MAX_REASON_LENGTH));
       isDecoded = false;
     }
 
@@ -216,7 +223,7 @@ function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
     texts.endValue(isDecoded);
     declared.endValue(isDecoded);
   }
-  return { texts: texts.packed(), declared: decodeDeclared && declared.packed(), uses };
+  return { texts: texts.packed(), declared: decodeDeclared && declared.packed(), uses, failures };
 }
 
 interface EncodeInput {

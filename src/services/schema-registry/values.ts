@@ -3,22 +3,22 @@
  * a plain schema, there is only the data (ADR 0340).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { Cluster } from '../../client/cluster.ts';
 import { type ConsumedMessage, headerEntries, type Message, toBytes } from '../../client/messages.ts';
 import { formatGuid } from '../../client/schemas/schema-content.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
+import { abridged } from '../../common/text/wording.ts';
 import { invalidValue, RegistryError } from './errors.ts';
 import type { ConversionOptions } from './formats/conversion.ts';
 import { countOf, pack, unpack } from './packed.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
 import { LATEST, versionOf, versionsWithId } from './queries.ts';
 import type { SchemaRegistry } from './registry.ts';
-import { DECODE_TIMEOUT_MS, isUnavailable, savedChoice } from './saved-choice.ts';
+import { savedChoice } from './saved-choice.ts';
 import type { SchemaFiles } from './schema-files.ts';
 import type { SchemaVersion } from './store/records.ts';
-import { RegistryState, withoutAlias } from './store/state.ts';
+import { type RegistryState, withoutAlias } from './store/state.ts';
 import { qualified } from './subjects.ts';
 import {
   type DecodedValues,
@@ -31,6 +31,7 @@ import {
 import {
   changed,
   type DecodedMessage,
+  hasSchemaId,
   ID_BYTES,
   idHeaderOf,
   type MessagePart,
@@ -47,6 +48,8 @@ import {
 /** Files are not in the registry, so they are always a plain schema. */
 export type Choice = SchemaChoice | SchemaFiles;
 export type Choices = { readonly [Name in keyof SchemaChoices]?: Choice | undefined };
+
+type WrittenSchema = Omit<UsedSchema, 'plain'> & { readonly plain: boolean };
 
 export interface EncodeOptions {
   /** The topic that the messages are for, which may have a plain schema. */
@@ -65,13 +68,16 @@ export interface EncodeOptions {
   readonly onMisfit?: ((index: number, error: KafkaError) => void) | undefined;
 }
 
-interface DecodeOptions {
-  /** Decoding stops after the message that brings the total text to this size. */
-  readonly maxBytes: number;
+export interface DecodeOptions {
+  /**
+   * If set, only the first messages may be returned. Decoding then stops after the message that brings the total text to
+   * this size, or after a schema exceeds a sandbox limit, so that one call cannot accumulate many timeouts.
+   */
+  readonly maxBytes?: number;
   /** Whether to add the properties of `DecodedMessage` that only a search needs. */
-  readonly isSearch: boolean;
-  /** Plain schemas to use instead of those that are saved for the topics. */
-  readonly plain?: Choices | undefined;
+  readonly isSearch?: boolean;
+  /** Whether to set `DecodedMessage.stored`. */
+  readonly keepsStored?: boolean;
 }
 
 /** A schema with the way in which it is used. The ID and version of a file are -1. */
@@ -113,8 +119,8 @@ export class SchemaValues {
   readonly #byVersion = new Map<SchemaVersion, Chosen>();
   readonly #plainByTopic = new Map<string, Record<MessagePart, Chosen | undefined>>();
 
-  /** @param state default: an empty registry, which suffices for schemas from files */
-  constructor(registry: SchemaRegistry, options: TaskOptions, state = new RegistryState(), plain: Choices = {}) {
+  /** @param plain plain schemas to decode with, instead of those that are saved for the topics */
+  constructor(registry: SchemaRegistry, options: TaskOptions, state: RegistryState, plain: Choices = {}) {
     this.#plain = plain;
     this.#maxValueBytes = registry.maxValueBytes;
     this.#timeBudget = registry.timeBudget;
@@ -123,43 +129,41 @@ export class SchemaValues {
     this.#schemaOf = schemaFinder(state);
   }
 
-  /**
-   * Reads the registry state and creates an instance that uses it.
-   * @param messages the messages to decode. If their schemas are already cached, the call succeeds even while
-   * `_schemas` has no leader.
-   */
-  static async read(
-    registry: SchemaRegistry,
-    cluster: Cluster,
-    options: TaskOptions,
-    messages?: readonly ConsumedMessage[],
-    plain?: Choices,
-  ): Promise<SchemaValues> {
-    const suffices = (state: RegistryState): boolean => {
-      const schemaOf = schemaFinder(state);
-      const isKnown = (message: ConsumedMessage, part: MessagePart): boolean => {
-        const mark = schemaMark(message, part);
-        if (mark === undefined) return savedChoice(state, message.topic, part) !== undefined;
-        return schemaOf(mark, message.topic, part) !== undefined;
-      };
-      return messages?.some((each) => isKnown(each, 'value') || isKnown(each, 'key')) === true;
-    };
-    return new SchemaValues(
-      registry,
-      options,
-      await registry.store.read(cluster, suffices, messages && DECODE_TIMEOUT_MS),
-      plain,
-    );
+  /** Whether the state has the schema of every ID in the messages. */
+  static hasSchemasOf(state: RegistryState, messages: readonly ConsumedMessage[]): boolean {
+    const schemaOf = schemaFinder(state);
+    const isKnown = (message: ConsumedMessage, part: MessagePart): boolean =>
+      !hasSchemaId(message, part) || schemaOf(schemaMark(message, part)!, message.topic, part) !== undefined;
+    return messages.every((each) => isKnown(each, 'key') && isKnown(each, 'value'));
+  }
+
+  /** Replaces schema-encoded keys and values with their JSON text, and yields the messages a batch at a time. */
+  async *decodeAll(
+    messages: readonly ConsumedMessage[],
+    { maxBytes = Number.POSITIVE_INFINITY, isSearch = false, keepsStored = false }: DecodeOptions,
+  ): AsyncGenerator<readonly DecodedMessage[]> {
+    let bytes = 0;
+    for (let from = 0; from < messages.length;) {
+      const batch = await this.#decodeBatch(messages, from, isSearch, maxBytes - bytes);
+      let count = 0;
+      do {
+        bytes += textBytes(batch.messages[count++]!);
+      } while (count < batch.messages.length && bytes < maxBytes);
+
+      const decoded = batch.messages.slice(0, count);
+      yield keepsStored ? decoded.map((each, at) => changed(each, { stored: messages[from + at]! })) : decoded;
+      if (bytes >= maxBytes || (batch.hasFailed && Number.isFinite(maxBytes))) return;
+      from += count;
+    }
   }
 
   /**
-   * Decodes one batch of messages, starting at index `from`. A key or value is left unchanged if its schema is unknown
-   * or it does not match the schema, because arbitrary data can also start with the magic byte 0. The result has
-   * `hasFailed` set if the sandbox could not finish decoding the values of some schema.
+   * Decodes one batch of messages, starting at index `from`. The result has `hasFailed` set if the sandbox could not
+   * finish decoding the values of some schema.
    * @param wantedBytes how much text the caller can use, so that little is decoded in vain
    */
-  async decodeBatch(all: readonly ConsumedMessage[], from: number, isSearch: boolean, wantedBytes = BATCH_TEXT_BYTES) {
-    const { messages, groups } = this.#nextBatch(all, from, isSearch);
+  async #decodeBatch(all: readonly ConsumedMessage[], from: number, isSearch: boolean, wantedBytes: number) {
+    const { messages, groups } = this.#nextBatch(all, from);
     const budgetBytes = Math.min(Math.max(wantedBytes, MIN_BUDGET_BYTES), BATCH_TEXT_BYTES / groups.length);
     let hasFailed = false;
     for (const group of groups) {
@@ -168,6 +172,8 @@ export class SchemaValues {
       } catch (failure) {
         if (!(failure instanceof RegistryError || failure instanceof KafkaError)) throw failure;
         hasFailed ||= failure.cause instanceof SandboxError;
+        const why = `the ${group.part} cannot be decoded with ${nameOf(group.schema)}: ${abridged(failure.message, 200)}`;
+        for (const at of group.positions) if (at < messages.length) messages[at] = undecoded(messages[at]!, why);
         // Yield here, because a schema with broken references fails without ever waiting for the sandbox.
         await this.#timeBudget.slices().pause();
       }
@@ -176,7 +182,7 @@ export class SchemaValues {
     return { messages, hasFailed };
   }
 
-  #nextBatch(all: readonly ConsumedMessage[], from: number, isSearch: boolean) {
+  #nextBatch(all: readonly ConsumedMessage[], from: number) {
     const messages: DecodedMessage[] = [];
     const groups: Group[] = [];
     const end = Math.min(all.length, from + BATCH_MESSAGES);
@@ -191,11 +197,19 @@ export class SchemaValues {
         const isAmbiguous = plain?.schemaType === 'AVRO' && !idHeaderOf(message, part);
         const own = isAmbiguous ? undefined : schemaMark(message, part);
         const schema = own === undefined ? plain : this.#markedSchema(own, message.topic, part);
-        if (schema === undefined) continue;
+        if (schema === undefined) {
+          if (own !== undefined && (plain !== undefined || hasSchemaId(message, part))) {
+            const id = typeof own.id === 'number' ? own.id : formatGuid(own.id);
+            message = undecoded(message, `the ${part} has the schema ID ${id}, which is not in the registry`);
+          }
+          continue;
+        }
 
         const mark = own ?? { bytes: stored, prefixBytes: 0 };
-        if (isSearch && part === 'key') message = changed(message, { hasKeySchema: true });
-        if (mark.bytes.length - mark.prefixBytes > this.#maxValueBytes) continue;
+        if (mark.bytes.length - mark.prefixBytes > this.#maxValueBytes) {
+          message = undecoded(message, `the ${part} has more than ${this.#maxValueBytes} bytes`);
+          continue;
+        }
 
         const group = groupOf(groups, schema, part);
         group.positions.push(messages.length);
@@ -217,14 +231,17 @@ export class SchemaValues {
     const known = this.#plainByTopic.get(topic);
     if (known !== undefined) return known;
 
-    const [key, value] = PARTS.map((part) => {
+    const [key, value] = PARTS.map((part): Chosen | undefined => {
       const choice = this.#plain[`${part}Schema`] ?? savedChoice(this.#state, topic, part);
       try {
         return choice && this.#choose({ ...choice, plain: true }, topic, part);
       } catch (failure) {
-        // The subject has been deleted since the choice was saved.
-        if (failure instanceof RegistryError) return undefined;
-        throw failure;
+        if (!(failure instanceof RegistryError)) throw failure;
+        // The subject has been deleted since the choice was saved, which each of the values will report.
+        const source = () => {
+          throw failure;
+        };
+        return { id: -1, schemaType: '', subject: "the topic's plain schema", version: -1, isPlain: true, source };
       }
     });
     this.#plainByTopic.set(topic, { key, value });
@@ -275,18 +292,22 @@ export class SchemaValues {
         if (choice !== undefined) bytesLeft -= await this.#encodePart(all, part, choice, bytesLeft, options);
       }
     } catch (cause) {
-      throw cause instanceof RegistryError ? new KafkaError('INVALID_REQUEST', cause.message, { cause }) : cause;
+      throw asRequestError(cause);
     }
     return all;
   }
 
-  /** Returns choices that select the same schemas even after new versions. Call it once `encodeAll` has succeeded. */
-  withIds(choices: SchemaChoices, topic: string): SchemaChoices {
+  /** Returns the schemas that the choices select. Throws INVALID_REQUEST if one does not exist. */
+  used(choices: Choices, topic: string): { [Name in keyof Choices]?: WrittenSchema | undefined } {
     const [keySchema, valueSchema] = PARTS.map((part) => {
       const choice = choices[`${part}Schema`];
       if (choice === undefined) return undefined;
-      const { id, message, framing, isPlain } = this.#choose(choice, topic, part);
-      return { ...choice, id, message, framing, plain: isPlain };
+      try {
+        const { id, schemaType: type, subject, version, message, framing, isPlain } = this.#choose(choice, topic, part);
+        return { id, type, subject, version, message, framing, plain: isPlain };
+      } catch (cause) {
+        throw asRequestError(cause);
+      }
     });
     return { keySchema, valueSchema };
   }
@@ -429,9 +450,13 @@ function replaceDecoded(messages: DecodedMessage[], { schema, part, positions }:
   let used: UsedSchema = { id, type, subject, version, message: undefined, ...(schema.isPlain && { plain: true }) };
   unpack(decoded.texts).forEach((text, index) => {
     if (decoded.uses.has(index)) used = { ...used, ...decoded.uses.get(index) };
-    if (text.length === 0) return;
-
     const at = positions[index]!;
+    if (text.length === 0) {
+      const why = `the ${part} does not match ${nameOf(schema)}: ${decoded.failures.get(index)}`;
+      messages[at] = undecoded(messages[at]!, why);
+      return;
+    }
+
     const asDeclared = declared?.[index]?.toString();
     messages[at] =
       part === 'key'
@@ -440,18 +465,25 @@ function replaceDecoded(messages: DecodedMessage[], { schema, part, positions }:
   });
 }
 
-function encodeError(
-  name: string,
-  { version, subject }: Chosen,
-  { kind, why }: EncodeFailure,
-  maxBytes: number,
-): KafkaError {
+/** Keeps the first reason if neither the key nor the value can be decoded. */
+function undecoded(message: DecodedMessage, decodeError: string): DecodedMessage {
+  return message.decodeError === undefined ? changed(message, { decodeError }) : message;
+}
+
+function nameOf({ version, subject }: Chosen): string {
+  return version < 0 ? subject : `version ${version} of ${subject}`;
+}
+
+function asRequestError(cause: unknown): unknown {
+  return cause instanceof RegistryError ? new KafkaError('INVALID_REQUEST', cause.message, { cause }) : cause;
+}
+
+function encodeError(name: string, schema: Chosen, { kind, why }: EncodeFailure, maxBytes: number): KafkaError {
   if (kind === 'tooLarge') {
     const advice = 'send fewer records at a time, or use a schema with smaller default values';
     return new KafkaError('MESSAGE_TOO_LARGE', `${name} makes the encoded records exceed ${maxBytes} bytes; ${advice}`);
   }
-  const schema = version < 0 ? subject : `version ${version} of ${subject}`;
-  const what = kind === 'notJson' ? 'is not JSON' : `does not match ${schema}`;
+  const what = kind === 'notJson' ? 'is not JSON' : `does not match ${nameOf(schema)}`;
   return new KafkaError('INVALID_REQUEST', `${name} ${what}: ${why}`);
 }
 
@@ -490,38 +522,6 @@ function schemaFinder(state: RegistryState) {
     last.set(part, { id, topic, schema });
     return schema;
   };
-}
-
-/**
- * Replaces schema-encoded keys and values with their JSON text, and yields the messages a batch at a time. Messages are
- * unchanged if the user may not read schemas or the schemas are unavailable. Decoding stops after a schema exceeds a
- * sandbox limit, so that one call cannot accumulate many timeouts.
- */
-export async function* decodeMessages(
-  registry: SchemaRegistry,
-  cluster: Cluster,
-  messages: readonly ConsumedMessage[],
-  options: TaskOptions,
-  { maxBytes, isSearch, plain }: DecodeOptions,
-): AsyncGenerator<readonly DecodedMessage[]> {
-  const values = await SchemaValues.read(registry, cluster, options, messages, plain).catch((failure: unknown) => {
-    if (!isUnavailable(failure)) throw failure;
-    return plain && new SchemaValues(registry, options, undefined, plain);
-  });
-  if (values === undefined) return yield messages;
-
-  let bytes = 0;
-  for (let from = 0; from < messages.length;) {
-    const batch = await values.decodeBatch(messages, from, isSearch, maxBytes - bytes);
-    let count = 0;
-    do {
-      bytes += textBytes(batch.messages[count++]!);
-    } while (count < batch.messages.length && bytes < maxBytes);
-
-    yield batch.messages.slice(0, count);
-    if (batch.hasFailed || bytes >= maxBytes) return;
-    from += count;
-  }
 }
 
 function textBytes({ key, keySchema, keyAsDeclared, value, valueSchema, valueAsDeclared }: DecodedMessage): number {

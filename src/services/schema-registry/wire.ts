@@ -42,8 +42,8 @@ export interface DecodedMessage extends ConsumedMessage {
   /** For a search: a Protobuf key's JSON text with the fields' declared names, such as `customer_id`. */
   readonly keyAsDeclared?: string | undefined;
   readonly valueAsDeclared?: string | undefined;
-  /** For a search: whether the key has a schema that the registry knows, even if the key could not be decoded. */
-  readonly hasKeySchema?: boolean;
+  /** Why a key or value that has a schema, or seems to have one, was left as it is stored. */
+  readonly decodeError?: string;
   /** The message before decoding. If it is set, a search returns it in place of the decoded message that matched. */
   readonly stored?: ConsumedMessage;
 }
@@ -62,6 +62,7 @@ type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;
 export const ID_BYTES = 5;
 const GUID_BYTES = 17;
 const LONG_BYTES = 8;
+const UUID_BYTES = 16;
 
 export const SCHEMA_ID_HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const;
 
@@ -89,6 +90,16 @@ export function schemaMark(message: Content, part: MessagePart): SchemaMark | un
 /** A 64-bit integer also starts with a zero byte, so its next four bytes look like a schema ID. */
 export function mayBeInteger({ bytes }: SchemaMark): boolean {
   return bytes.length === LONG_BYTES;
+}
+
+/**
+ * Whether a key or value is likely to have a schema ID. Binary integers also start with a zero byte, so ID 0 does not
+ * count, and neither does a key that has the size of a 64-bit integer or a UUID.
+ */
+export function hasSchemaId(message: Content, part: MessagePart): boolean {
+  const mark = schemaMark(message, part);
+  if (mark === undefined || mark.id === 0) return false;
+  return part === 'value' || !(mayBeInteger(mark) || mark.bytes.length === UUID_BYTES);
 }
 
 export function idHeaderOf({ headers }: Content, part: MessagePart): Buffer | null | undefined {

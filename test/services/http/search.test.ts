@@ -73,8 +73,12 @@ function find(
 }
 
 test('a search stops after half a second by default, or after the wait time that the request specifies', async () => {
-  expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 50, undecoded: 0 });
-  expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200, undecoded: 0 });
+  expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 50, undecoded: { count: 0 } });
+  expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({
+    messages: [],
+    searched: 200,
+    undecoded: { count: 0 },
+  });
 });
 
 test('a read of a time range stops after half a second, and reports that there may be more', async () => {
@@ -88,7 +92,7 @@ test('a read of a time range stops after half a second, and reports that there m
 });
 
 test('a search examines all fetched messages, even if fetching them used up its time limit', async () => {
-  expect(await find(new EndlessReader(600), 'other')).toEqual({ messages: [], searched: 10, undecoded: 0 });
+  expect(await find(new EndlessReader(600), 'other')).toEqual({ messages: [], searched: 10, undecoded: { count: 0 } });
 });
 
 test('a search with an expensive pattern can stop partway through the fetched messages', async () => {

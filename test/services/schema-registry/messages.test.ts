@@ -31,7 +31,11 @@ describe('the HTTP API', () => {
       { value: graz, valueSchema },
       { key: graz, keySchema: valueSchema, value: null },
     ]);
-    expect(messages.slice(3)).toEqual((await consume('format=json')).messages.slice(3));
+    const [truncated, unknown] = (await consume('format=json')).messages.slice(3);
+    expect(messages.slice(3)).toEqual([
+      { ...truncated, decodeError: 'the value does not match version 1 of orders-value: the value is truncated' },
+      { ...unknown, decodeError: 'the value has the schema ID 9, which is not in the registry' },
+    ]);
     expect((await consume('format=base64')).messages[0].value).toEqual({ base64: GRAZ.toString('base64') });
   });
 

@@ -394,7 +394,8 @@ describe('an init file', () => {
     await using secured = await startBroker({ configs, init: { topics, acls } });
 
     const consume = (...flags: string[]) => cli(secured.port, ['consume', 't', '-e', ...flags]);
-    expect(await consume()).toEqual({ code: 0, stdout: `${ORDER}\n`, stderr: '' });
+    const stderr = expect.stringContaining('permission to read the topic _schemas');
+    expect(await consume()).toEqual({ code: 0, stdout: `${ORDER}\n`, stderr });
     expect(await consume('--plain-schema', ...AS_ORDER)).toEqual({ code: 0, stdout: `${ORDER_JSON}\n`, stderr: '' });
     expect((await cli(secured.port, ['schema', 'use', 't', '--none', '--force'])).stderr).toContain('_schemas');
   });

@@ -19,7 +19,7 @@ function setUp() {
   const state = new RegistryState();
   const slices = { isOver: true, pause: vi.fn(async () => {}), begin: (): unknown => slices, run: runToEnd };
   const run = async (_task: unknown, input: object) => ('kind' in input ? 'int' : { text: '"int"', identity: 'int' });
-  const registry = new SchemaRegistry('_schemas', { slices: () => slices } as never, { run } as never);
+  const registry = new SchemaRegistry({} as never, { slices: () => slices } as never, { run } as never);
   const put = (subject: string, version: number, more = {}) =>
     state.apply(
       { key: schemaKey({ subject, version }), value: JSON.stringify({ id: 1, schema: '"int"', ...more }) },

@@ -7,6 +7,7 @@ import { systemRandom } from '../../../src/common/platform/random.ts';
 import { InlineSandbox, type Sandbox } from '../../../src/common/platform/workers/sandbox.ts';
 import { startBroker, startCluster } from '../../../src/index.ts';
 import { SchemaRegistry } from '../../../src/services/schema-registry/registry.ts';
+import { SchemaStore } from '../../../src/services/schema-registry/store/store.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { seeds } from '../../support/long.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
@@ -190,7 +191,8 @@ describe('several brokers', () => {
           return inline.run(task, input, options);
         },
       };
-      const registry = new SchemaRegistry('_schemas', new TimeBudget(clock), sandbox);
+      const timeBudget = new TimeBudget(clock);
+      const registry = new SchemaRegistry(new SchemaStore('_schemas', timeBudget), timeBudget, sandbox);
       const { schema } = avro(['id', optional('mine')]);
       const request = { subject: 'a', owner: 'test', force: false, normalize: false, references: [], schema };
       const { version } = await registry.register(cluster, { ...request, schemaType: 'AVRO' });

@@ -1,16 +1,13 @@
-/** Scans a topic for messages that match a search. */
+/** Searches a topic for one page of matches, within the limits of a request. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { MessageReader, ReadLimits } from '../../../client/consume/message-reader.ts';
 import { type ConsumedMessage, keptBytes, messageBytes } from '../../../client/messages.ts';
 import type { Slices } from '../../../common/async/time-budget.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
-import { isUndecoded, needsPlainSchema } from '../../records/messages/undecoded.ts';
-import { batchFilterOf, messageFilterOf } from '../../records/search/filter.ts';
-import { operatorHints, ResultHints } from '../../records/search/hints.ts';
+import type { Undecoded } from '../../records/messages/undecoded.ts';
 import { plainSchemaHint } from '../../records/search/plain-schema-hint.ts';
-import { type MatchResults, matchMessages } from '../../records/search/search-task.ts';
-import { type Content, contentOf } from '../../records/search/searched-message.ts';
+import { Search } from '../../records/search/search.ts';
 import type { DecodedMessage } from '../../schema-registry/wire.ts';
 import type { Reservation } from '../server/admission.ts';
 import { detachTogether, NoMemory } from './message-memory.ts';
@@ -21,24 +18,17 @@ import { detachTogether, NoMemory } from './message-memory.ts';
  */
 const MAX_MS = 500;
 const MAX_BYTES = 64 * 1024 * 1024;
-/**
- * The time budget of one sandbox task. Between tasks, other clients' tasks can run and the request can return its
- * response.
- */
-const TASK_MS = 100;
 /** The hard timeout for one sandbox task. It is needed because a task checks its time budget only between messages. */
 const TASK_TIMEOUT_MS = 10_000;
-/** The maximum number of key, value and header strings that the event loop copies for one task. */
-const TASK_STRINGS = 10_000;
 /** The maximum number of messages and bytes that a search reads at a time. */
 const PIECE = { maxMessages: 5000, maxBytes: 1024 * 1024 } as const;
 
 export interface SearchResult {
-  readonly messages: ConsumedMessage[];
+  readonly messages: DecodedMessage[];
   /** The number of messages scanned. Set only for searches. */
   readonly searched?: number;
-  /** How many of them were binary and could not be decoded, or were too large to parse. Set only for searches. */
-  readonly undecoded?: number;
+  /** Those of them whose fields could not be searched. Set only for searches. */
+  readonly undecoded?: Undecoded;
   /** Likely mistakes in the search, if there are any. */
   readonly hints?: string[];
 }
@@ -64,31 +54,18 @@ export async function search(
   { maxMessages, maxBytes, maxWaitMs, decode = false, ...limits }: SearchOptions,
   { clock, slices, sandbox, owner, memory }: SearchPorts,
 ): Promise<SearchResult> {
-  const mayBeIn = batchFilterOf(text);
-  const mayMatch = messageFilterOf(text);
-  const resultHints = new ResultHints(text);
-  const candidatesOf = (messages: readonly ConsumedMessage[]) =>
-    firstContents(messages).map((content) => (mayMatch(content) || resultHints.needsMessage(content) ? content : null));
   const options = { owner, timeoutMs: TASK_TIMEOUT_MS, signal: limits.signal };
-  const examine = (messages: readonly ConsumedMessage[]): Promise<MatchResults> =>
-    sandbox
-      .run(
-        matchMessages,
-        { search: text, messages: candidatesOf(messages), unseen: resultHints.unseen, maxMs: TASK_MS },
-        options,
-      )
-      .catch((cause: unknown) => {
-        throw cause instanceof SandboxError ? toSearchError(cause, messages[0]) : cause;
-      });
+  const hints: string[] = [];
+  const searching = await Search.start(text, {
+    isDecoded: decode,
+    onBinaryTopic: (topic) => void hints.push(plainSchemaHint(topic)),
+    run: (task, input, first) =>
+      sandbox.run(task, input, options).catch((cause: unknown) => {
+        throw cause instanceof SandboxError ? toSearchError(cause, first) : cause;
+      }),
+  });
 
-  // Run an empty task first, which validates the search and starts a sandbox thread before the time budget begins to
-  // count down.
-  await examine([]);
-
-  const found: ConsumedMessage[] = [];
-  let searched = 0;
-  let undecoded = 0;
-  let plainHint: string | undefined;
+  const found: DecodedMessage[] = [];
   let readBytes = 0;
   let foundBytes = 0;
   let foundKeptBytes = 0;
@@ -100,76 +77,36 @@ export async function search(
   const wants = async (batches: Buffer): Promise<boolean> => {
     if (slices.isOver) await slices.pause();
     readBytes += batches.length;
-    return mayBeIn(batches) || resultHints.needsBatches(batches);
+    return searching.needsBatches(batches);
+  };
+
+  const take = (message: DecodedMessage): boolean => {
+    found.push(message);
+    foundBytes += messageBytes(message);
+    foundKeptBytes += keptBytes(message);
+    return !isFull();
   };
 
   let heldBytes = 0;
-  const finish = (): SearchResult => {
-    memory.shrink(heldBytes);
-    const scanned = searched + reader.leftOut;
-    const hints = [...operatorHints(text), ...resultHints.list({ searched: scanned, found: found.length })];
-    if (plainHint !== undefined) hints.unshift(plainHint);
-    return { messages: found, searched: scanned, undecoded, ...(hints.length > 0 && { hints }) };
-  };
-
   do {
     const waitMs = found.length > 0 ? 0 : leftMs(maxWaitMs);
-    const piece: DecodedMessage[] = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants, isOver });
+    const piece = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants, isOver });
     if (piece.length === 0) break;
 
     memory.shrink(heldBytes);
     heldBytes = piece.reduce((sum, each) => sum + keptBytes(each), foundKeptBytes);
     if (!memory.grow(heldBytes)) throw new NoMemory();
 
-    for (let at = 0; at < piece.length;) {
-      const first = at;
-      const foundBefore = found.length;
-      const { matches, tooLarge, seen } = await examine(piece.slice(first));
-      resultHints.markSeen(seen);
-      for (const isMatch of matches) {
-        const isTooLarge = tooLarge.includes(at - first);
-        const examined = piece[at++]!;
-        searched++;
-        if (isTooLarge || (decode && isUndecoded(examined))) undecoded++;
-        if (decode && needsPlainSchema(examined)) plainHint ??= plainSchemaHint(examined.topic);
-        if (!isMatch) continue;
+    const foundBefore = found.length;
+    const examined = await searching.examine(piece, take, isOver);
+    detachTogether(found.slice(foundBefore));
+    reader.unread(piece.slice(examined));
+  } while (!isFull() && !isOver());
 
-        const message = examined.stored ?? withoutSearchTexts(examined);
-        found.push(message);
-        foundBytes += messageBytes(message);
-        foundKeptBytes += keptBytes(message);
-        if (isFull()) break;
-      }
-      detachTogether(found.slice(foundBefore));
-
-      if (!isFull() && !isOver()) continue;
-      reader.unread(piece.slice(at));
-      return finish();
-    }
-  } while (!isOver());
-
-  return finish();
-}
-
-/**
- * Returns the contents of as many messages from the start of the list as one sandbox task can take (see
- * `TASK_STRINGS`).
- */
-function firstContents(messages: readonly ConsumedMessage[]): Content[] {
-  const contents: Content[] = [];
-  for (let strings = 0; strings < TASK_STRINGS && contents.length < messages.length;) {
-    const message = messages[contents.length]!;
-    contents.push(contentOf(message));
-    strings += 2 * (1 + message.headers.length);
-  }
-  return contents;
-}
-
-/** Drops the texts that only matching needs, because no memory is reserved for them. */
-function withoutSearchTexts(examined: DecodedMessage): DecodedMessage {
-  if ((examined.keyAsDeclared ?? examined.valueAsDeclared) === undefined) return examined;
-  const { keyAsDeclared: _key, valueAsDeclared: _value, ...message } = examined;
-  return message;
+  memory.shrink(heldBytes);
+  const searched = searching.searched + reader.leftOut;
+  hints.push(...searching.operatorHints, ...searching.hints(searched));
+  return { messages: found, searched, undecoded: searching.undecoded, ...(hints.length > 0 && { hints }) };
 }
 
 function toSearchError(cause: SandboxError, first: ConsumedMessage | undefined): KafkaError {

@@ -4,6 +4,7 @@ import {
   groupId,
   isolation,
   message,
+  objectOf,
   offsetTopicId,
   oversized,
   partition,
@@ -106,8 +107,9 @@ export const page = {
     undecoded: {
       type: 'integer',
       description:
-        'How many of the scanned messages could not be decoded, so that their fields were not searched. Returned only if `search` is set',
+        'How many of the messages, or of those that `search` scanned, could not be decoded. Without `search`, omitted if there are none',
     },
+    firstUndecoded: objectOf({ topic: topicName, partition, offset: { type: 'integer' }, detail: { type: 'string' } }),
     oversized: {
       type: 'array',
       items: {

@@ -96,26 +96,34 @@ export const decode = {
   description: 'Whether to convert schema-encoded keys and values to JSON, using the schema registry',
 } as const;
 
+const schemaProperties = {
+  id: { type: 'integer', minimum: 1, maximum: MAX_INT32 },
+  subject: { type: 'string', minLength: 1 },
+  version: { type: 'integer', minimum: 1, maximum: MAX_INT32 },
+  message: {
+    type: 'string',
+    description: 'The message type to use from a Protobuf schema. Default: the first message type in the schema',
+  },
+  plain: {
+    type: 'boolean',
+    description: 'Whether the data has no schema ID. Default: true if a plain schema is saved for the topic',
+  },
+  framing: {
+    type: 'string',
+    enum: ['single-object', 'length-prefix', 'none'],
+    description: "What precedes data without a schema ID. Default: the framing of the topic's plain schema, or none",
+  },
+} as const;
+
 /** Selects the registry schema used to encode JSON. */
 export const schemaChoice = {
   type: 'object',
   description: 'The registry schema used to encode the JSON: an ID, or a subject and a version (default: latest)',
   properties: {
-    id: { type: 'integer', minimum: 1, maximum: MAX_INT32 },
-    subject: { type: 'string', minLength: 1 },
-    version: { type: 'integer', minimum: 1, maximum: MAX_INT32 },
-    message: {
-      type: 'string',
-      description: 'The message type to use from a Protobuf schema. Default: the first message type in the schema',
-    },
-    plain: {
+    ...schemaProperties,
+    auto: {
       type: 'boolean',
-      description: 'Whether the data has no schema ID. Default: true if a plain schema is saved for the topic',
-    },
-    framing: {
-      type: 'string',
-      enum: ['single-object', 'length-prefix', 'none'],
-      description: "What precedes data without a schema ID. Default: the framing of the topic's plain schema, or none",
+      description: "Uses the topic's plain schema, or else the subject TOPIC-key or TOPIC-value, or else no schema",
     },
   },
   minProperties: 1,
@@ -124,9 +132,21 @@ export const schemaChoice = {
 
 const usedSchema = {
   type: 'object',
-  description: 'The schema that was used for decoding. Returned only if `decode` is set',
-  properties: { ...schemaChoice.properties, type: { type: 'string', description: 'AVRO, JSON or PROTOBUF' } },
+  description: 'The schema of the key or value. A message has it only if `decode` is set',
+  properties: { ...schemaProperties, type: { type: 'string', description: 'AVRO, JSON or PROTOBUF' } },
   required: ['id', 'type', 'subject', 'version'],
+} as const;
+
+export const producePreview = {
+  type: 'object',
+  properties: {
+    keySchema: usedSchema,
+    valueSchema: usedSchema,
+    partition: {
+      ...partition,
+      description: 'Absent if any partition may be chosen, or the key does not fit its schema',
+    },
+  },
 } as const;
 
 export const scheduleId = {
@@ -188,7 +208,14 @@ export const plainMessage = objectOf({
   },
 });
 
-export const message = objectOf(plainMessage.properties, { keySchema: usedSchema, valueSchema: usedSchema });
+export const message = objectOf(plainMessage.properties, {
+  keySchema: usedSchema,
+  valueSchema: usedSchema,
+  decodeError: {
+    type: 'string',
+    description: 'Why `decode` has left a key or value that has a schema as it is stored',
+  },
+});
 
 /** Describes the error responses of an operation. */
 export function failuresWith<const Schema extends object>(schema: Schema) {

@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import type { OversizedRecord } from '../../../client/consume/fetch.ts';
 import { listAsJson } from '../../records/json/sliced-json.ts';
 import { groupsOf, groupText } from '../../records/messages/message-texts.ts';
+import { Undecoded } from '../../records/messages/undecoded.ts';
 import { formatOffsets } from '../consume/offset-vector.ts';
 import { type ConsumeQuery, openReader, timeRangeOf } from '../consume/open-reader.ts';
 import type { HttpContext } from '../context.ts';
@@ -41,7 +42,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       if (isSearch) context.checkMayRead(request, 'TOPIC', request.query.topic);
       const needsDecoding = decode && (!raw || isSearch);
       const reader = needsDecoding
-        ? decoding(opened, request.query.topic, request, context, { keepsStored: raw, isSearch })
+        ? await decoding(opened, request.query.topic, request, context, { keepsStored: raw, isSearch })
         : opened;
 
       const limits = {
@@ -52,7 +53,11 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
         signal,
       };
       const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };
-      const { messages, ...counts }: SearchResult = isSearch
+      const {
+        messages,
+        undecoded = new Undecoded(),
+        ...counts
+      }: SearchResult = isSearch
         ? await search(reader, text, { ...limits, decode }, searching)
         : { messages: await reader.read(limits) };
 
@@ -60,6 +65,11 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const fitting = reserveTogether(messages, memory).length;
       if (fitting === 0 && messages.length > 0) throw new NoMemory();
       reader.unread(messages.splice(fitting));
+
+      // A search has counted every message that it examined.
+      if (!isSearch) for (const message of messages) undecoded.add(message, message.decodeError);
+      const report =
+        isSearch || undecoded.count > 0 ? { undecoded: undecoded.count, firstUndecoded: undecoded.first } : {};
 
       const more = await reader.hasMore();
       const { offsets } = reader;
@@ -72,7 +82,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
 
       const around = {
         before: '{"messages":',
-        after: `,${JSON.stringify({ next, more, ...counts, oversized }).slice(1)}`,
+        after: `,${JSON.stringify({ next, more, ...counts, ...report, oversized }).slice(1)}`,
       };
       const body = await listAsJson(
         groupsOf(messages),

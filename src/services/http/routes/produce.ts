@@ -1,8 +1,7 @@
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { LocalClient } from '../../../client/local/local-client.ts';
-import type { Message } from '../../../client/messages.ts';
-import { PARTITIONER_NAMES } from '../../../client/produce/partitioner.ts';
+import { type Message, toBytes } from '../../../client/messages.ts';
+import { PARTITIONER_NAMES, PARTITIONERS } from '../../../client/produce/partitioner.ts';
 import { cancelScheduled } from '../../../client/samsa/scheduling.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
 import { type JsonRecord, MANY_RECORDS, toMessage, toMessages } from '../../records/messages/messages.ts';
@@ -15,6 +14,7 @@ import {
   documented,
   failuresWith,
   objectOf,
+  producePreview,
   produceProblem,
   record,
   requestBody,
@@ -45,7 +45,7 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       body: bodySchema(context.config.httpProduceMaxRecords),
       headers: idempotencyHeaders,
       response: {
-        200: { description: 'All records were written', ...writtenOffsets },
+        200: { description: 'All records were written, or this is a preview', anyOf: [writtenOffsets, producePreview] },
         207: { description: 'Some records were written', ...writtenOffsets },
         ...failuresWith(produceProblem),
       },
@@ -55,12 +55,14 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       const { topic, partitioner, ordered } = body;
       const { 'idempotency-key': key } = request.headers;
       if ((body.records?.length ?? 0) > MANY_RECORDS) context.checkMayWrite(request, topic);
-      const encode = async (client: LocalClient, choices: SchemaChoices) =>
-        encoded(await messagesOf(body, context), { ...choices, topic }, client, request, context);
+      if (body.preview === true) return preview(request, context);
+
+      const encode = async (choices: SchemaChoices) =>
+        encoded(await messagesOf(body, context), { ...choices, topic }, request, context);
       if (key === undefined) {
         const client = context.clientOf(request);
         const produce = async () => {
-          const { messages } = await encode(client, body);
+          const { messages } = await encode(body);
           return client.produce(topic, messages, { partitioner, ordered });
         };
         return send(reply, responseOf(await holdingShare(request, context, produce)));
@@ -69,7 +71,7 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       // A repeat may get the stored response, without a Kafka request that would authorize its sender.
       context.checkMayWrite(request, topic);
       return context.idempotency.respondOnce<ProducePlan>(context, request, reply, key, (attempt) =>
-        keyed.attempt(attempt, body, (choices) => encode(attempt.client, choices)),
+        keyed.attempt(attempt, body, encode),
       );
     },
   );
@@ -109,7 +111,26 @@ function bodySchema(maxItems: number) {
     },
     keySchema: schemaChoice,
     valueSchema: schemaChoice,
+    preview: {
+      type: 'boolean',
+      description: 'Writes nothing, and returns the schemas and the partition that a record with this key would get',
+    },
   });
+}
+
+async function preview(request: FastifyRequest<{ Body: ProduceBody }>, context: HttpContext) {
+  const { body } = request;
+  const { topic, key, partition, partitioner = 'murmur2_random' } = body;
+  context.checkMayWrite(request, topic);
+
+  let hasMisfit = false;
+  const { messages, schemas } = await encoded([toMessage({ key })], body, request, context, () => {
+    hasMisfit = true;
+  });
+  if (partition !== undefined || hasMisfit) return { ...schemas, partition };
+
+  const { partitions } = await context.clientOf(request).cluster.topic(topic);
+  return { ...schemas, partition: PARTITIONERS[partitioner](toBytes('key', messages[0]!.key), partitions.length) };
 }
 
 function refuseBoth(single: JsonRecord): void {

@@ -124,7 +124,7 @@ async function streamTopic(
     onOversized: (each: OversizedRecord) => void skipped.push(each),
   };
   const { reader, position } = await openTopic(topic, { ...request.query, offset: from }, ports);
-  const source = request.query.decode ? decoding(reader, topic, request, context) : reader;
+  const source = request.query.decode ? await decoding(reader, topic, request, context) : reader;
 
   const life = abortSignalOf(reply.raw, stopping, login.revoked);
   life.throwIfAborted();

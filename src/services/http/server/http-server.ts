@@ -10,7 +10,7 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 import type { ListeningPort, Socket } from '../../../common/platform/network/network.ts';
 import type { Tracing } from '../../../common/platform/tracing.ts';
-import type { SchemaRegistry } from '../../schema-registry/registry.ts';
+import type { LazyRegistry } from '../../records/codec.ts';
 import { accessChecks } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
 import { Idempotency, type KeyState } from '../idempotency/idempotency.ts';
@@ -50,6 +50,8 @@ export interface HttpServerOptions {
 const STOP_GRACE_MS = 5_000;
 /** How long shutdown waits for a connection that has not sent any data yet, before closing it. */
 const UNUSED_GRACE_MS = 50;
+/** How long a read waits for the registry before it fails with an error that the client can retry. */
+const DECODE_TIMEOUT_MS = 2000;
 
 /** What the server shares with the context of its routes. */
 interface Parts extends HttpServerOptions {
@@ -214,9 +216,22 @@ function createContext(parts: Parts): HttpContext {
 
   const poolClientOf = (request: FastifyRequest): string =>
     poolClientAt(request.socket.remoteAddress ?? '', authentication.loginOf(request).principal);
+  const clientOf = (request: FastifyRequest) =>
+    connections.clientOf(request.socket, authentication.loginOf(request).principal);
   const admitted = new WeakMap<FastifyRequest, Reservation>();
   let rotation = 0;
-  let registry: Promise<SchemaRegistry> | undefined;
+  let registry: LazyRegistry | undefined;
+  const openRegistry = async (): Promise<LazyRegistry> => {
+    const { LazyRegistry } = await import('../../records/codec.ts');
+    if (registry !== undefined) return registry;
+
+    const { timeBudget, sandbox } = broker;
+    const isOff = config.schemaRegistry === 'off';
+    const opened = new LazyRegistry({ topic: config.schemaRegistryTopic, isOff, timeBudget, sandbox });
+    if (isBroker(broker)) broker.watchLimit('schemas', () => opened.store.usage);
+    registry = opened;
+    return opened;
+  };
   const idempotency = isBroker(broker) ? openIdempotency(broker, config, clock) : undefined;
 
   return {
@@ -239,7 +254,7 @@ function createContext(parts: Parts): HttpContext {
           broker.executor.run(job, input, { client, isLarge, signal: closeSignalOf(socket) }),
       };
     },
-    clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),
+    clientOf,
     newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
     outliving(request, serve) {
       const work = connections.outliving(request.socket, authentication.loginOf(request).principal, serve);
@@ -256,13 +271,10 @@ function createContext(parts: Parts): HttpContext {
     admitted: (request) => admitted.get(request)!,
     newMemoryOf: (request) => new MessageMemory(messages, poolClientOf(request), clock),
     ...accessChecks(broker, (request) => authentication.loginOf(request)),
-    schemaRegistry() {
-      registry ??= import('../../schema-registry/load.ts').then(({ SchemaRegistry }) => {
-        const opened = new SchemaRegistry(config.schemaRegistryTopic, broker.timeBudget, broker.sandbox);
-        if (isBroker(broker)) broker.watchLimit('schemas', () => opened.store.usage);
-        return opened;
-      });
-      return registry;
+    schemaRegistry: async () => (await openRegistry()).load(),
+    async codecOf(request) {
+      const options = { task: { owner: poolClientOf(request) }, timeoutMs: DECODE_TIMEOUT_MS, toleratesDenial: true };
+      return (await openRegistry()).codec(clientOf(request).cluster, options);
     },
     onReset: (forget) => void resets.push(forget),
     onStop: (finish) => stopping.signal.addEventListener('abort', () => void unfinished.add(finish())),

@@ -61,9 +61,20 @@ export function toJsonMessage(message: DecodedMessage, format: ValueFormat, befo
   return stringify(shownMessage(message, format, before));
 }
 
+/** `decoded` shows only the keys and values that were decoded as JSON, so that an editor cannot change the others. */
+export type ExportFormat = ValueFormat | 'decoded';
+
 /** Serializes messages for an export, from which they can be produced again with their headers in the same order. */
-export function toExportedLines(messages: readonly DecodedMessage[], format: ValueFormat): Buffer {
-  const shown = messages.map((each) => shownMessage(each, format, undefined, fromHeadersInOrder(each.headers, format)));
+export function toExportedLines(messages: readonly DecodedMessage[], given: ExportFormat): Buffer {
+  const format = given === 'decoded' ? 'text' : given;
+  const shown = messages.map((message) => {
+    const line = shownMessage(message, format, undefined, fromHeadersInOrder(message.headers, format));
+    if (given === 'decoded' && message.keySchema) line.key = shownBytes(message.key, 'json');
+    if (given === 'decoded' && message.valueSchema) line.value = shownBytes(message.value, 'json');
+    // The command reports this on standard error.
+    line.decodeError = undefined;
+    return line;
+  });
   return jsonLines(
     shown,
     messages.reduce((sum, each) => sum + expectedJsonBytes(each), 0),
@@ -81,8 +92,8 @@ export function shownMessage(
   format: ValueFormat,
   before?: object,
   headers: HeadersOf<ShownValue> = fromHeaders(message.headers, format),
-): object {
-  const { topic, partition, offset, timestamp, key, value, keySchema, valueSchema } = message;
+) {
+  const { topic, partition, offset, timestamp, key, value, keySchema, valueSchema, decodeError } = message;
   const shown = {
     topic,
     partition,
@@ -93,6 +104,7 @@ export function shownMessage(
     headers,
     keySchema,
     valueSchema,
+    decodeError,
   };
   // Spread syntax is several times slower.
   return before === undefined ? shown : Object.assign({}, before, shown);

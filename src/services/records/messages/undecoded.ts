@@ -1,5 +1,6 @@
-/** Recognizes the messages whose fields a search cannot read, and those that may need a plain schema (ADR 0340). */
+/** Recognizes and counts the messages that were not decoded, including those that may need a plain schema (ADR 0340). */
 import { isUtf8 } from 'node:buffer';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { Token } from '../../../common/json/json-scanner.ts';
 import { type DecodedMessage, schemaMark } from '../../schema-registry/wire.ts';
 
@@ -12,7 +13,7 @@ export function isBinaryByte(byte: number): boolean {
 }
 
 /** Whether the bytes start and end like a JSON object, which in practice no Avro or Protobuf value does. */
-export function isJsonObject(bytes: Buffer, start = 0, end = bytes.length): boolean {
+function isJsonObject(bytes: Buffer, start: number, end: number): boolean {
   return end > start && bytes[start] === Token.BRACE && bytes[end - 1] === Token.END_BRACE;
 }
 
@@ -26,19 +27,6 @@ export function isBinary(bytes: Buffer, start = 0, end = bytes.length): boolean 
   return allBits >= 0x80 && !isUtf8(bytes.subarray(start, end));
 }
 
-/**
- * Whether a message may need its topic's plain schema. Avro and Protobuf can consist of printable bytes, so only a JSON
- * value with a text key is ruled out.
- */
-export function mayBePlain({ key, value }: DecodedMessage): boolean {
-  return value === null || !isJsonObject(value) || (key !== null && isPlainKey(key));
-}
-
-/** Whether a key looks like Avro or Protobuf, which starts with a line feed if field 1 is a string. */
-export function isPlainKey(bytes: Buffer, start = 0, end = bytes.length): boolean {
-  return (end > start && bytes[start] === 0x0a) || isBinary(bytes, start, end);
-}
-
 /** Whether a value without a schema ID is still binary after decoding. Binary integers start with a zero byte. */
 export function needsPlainSchema(message: DecodedMessage): boolean {
   const { value, valueSchema } = message;
@@ -46,12 +34,26 @@ export function needsPlainSchema(message: DecodedMessage): boolean {
   return isBinary(value) && schemaMark(message, 'value') === undefined;
 }
 
-/**
- * Whether a key or value that appears to have a schema is still in its binary form after decoding. Binary integers also
- * start with a zero byte, so schema ID 0 does not count, and neither does a key whose schema is unknown.
- */
-export function isUndecoded(message: DecodedMessage): boolean {
-  if (message.hasKeySchema === true && message.keySchema === undefined) return true;
-  if (message.valueSchema !== undefined) return false;
-  return (schemaMark(message, 'value')?.id ?? 0) !== 0 || needsPlainSchema(message);
+interface UndecodedMessage {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly detail: string;
+}
+
+/** Counts the messages that were not decoded, and remembers the first. */
+export class Undecoded {
+  count = 0;
+  first: UndecodedMessage | undefined;
+
+  /** Does nothing if there is no reason. */
+  add({ topic, partition, offset }: DecodedMessage, detail: string | undefined): void {
+    if (detail === undefined) return;
+    this.count++;
+    this.first ??= { topic, partition, offset, detail };
+  }
+}
+
+export function nameOf({ topic, partition, offset }: Omit<UndecodedMessage, 'detail'>): string {
+  return `offset ${offset} of ${partitionName({ topic, partition })}`;
 }

@@ -1,0 +1,228 @@
+/**
+ * Converts the keys and values of records between JSON text and their stored form, for every interface. Only this codec
+ * decides whether a topic's keys or values have a schema ID, a plain schema or neither (ADR 0340).
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
+import type { ConsumedMessage, Message } from '../../client/messages.ts';
+import type { TimeBudget } from '../../common/async/time-budget.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
+import { messageOf, RegistryError } from '../schema-registry/errors.ts';
+import type { SchemaRegistry } from '../schema-registry/registry.ts';
+import { savedChoice } from '../schema-registry/saved-choice.ts';
+import { RegistryState, withoutAlias } from '../schema-registry/store/state.ts';
+import { SchemaStore } from '../schema-registry/store/store.ts';
+import type { Choice, Choices, DecodeOptions, EncodeOptions, SchemaValues } from '../schema-registry/values.ts';
+import {
+  changed,
+  type DecodedMessage,
+  hasSchemaId,
+  type MessagePart,
+  mayHaveSchema,
+  PARTS,
+} from '../schema-registry/wire.ts';
+import { nameOf, needsPlainSchema } from './messages/undecoded.ts';
+
+/** How long text waits for the registry, which it needs only if its topic has a plain schema. */
+const LOOKUP_TIMEOUT_MS = 2000;
+
+interface Ports {
+  readonly timeBudget: TimeBudget;
+  readonly sandbox: Sandbox;
+}
+
+interface RegistryOptions extends Ports {
+  readonly topic: string;
+  /** Whether the broker has `schema.registry=off`. */
+  readonly isOff?: boolean;
+  readonly maxValueBytes?: number;
+}
+
+/** A registry that loads its schema formats only when a schema is used, because they are a megabyte of code. */
+export class LazyRegistry {
+  readonly store: SchemaStore;
+  readonly options: RegistryOptions;
+  #loaded: Promise<SchemaRegistry> | undefined;
+
+  constructor(options: RegistryOptions) {
+    this.store = new SchemaStore(options.topic, options.timeBudget);
+    this.options = options;
+  }
+
+  static of({ settings, timeBudget, sandbox }: { readonly settings: Settings } & Ports): LazyRegistry {
+    const topic = settings.text('schema.registry.topic')!;
+    return new LazyRegistry({ topic, isOff: settings.text('schema.registry') === 'off', timeBudget, sandbox });
+  }
+
+  codec(cluster: Cluster, options: CodecOptions): RecordCodec {
+    return new RecordCodec(this, cluster, options);
+  }
+
+  load(): Promise<SchemaRegistry> {
+    const { timeBudget, sandbox, maxValueBytes } = this.options;
+    this.#loaded ??= import('../schema-registry/load.ts').then(
+      ({ SchemaRegistry }) => new SchemaRegistry(this.store, timeBudget, sandbox, maxValueBytes),
+    );
+    return this.#loaded;
+  }
+
+  checkIsOn(): void {
+    if (!this.options.isOff) return;
+    throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
+  }
+}
+
+interface CodecOptions {
+  readonly task: TaskOptions;
+  /** How long decoding retries while the registry is unavailable. */
+  readonly timeoutMs?: number;
+  /** Whether a user who may not read the registry gets the stored bytes with a `decodeError`, instead of a failure. */
+  readonly toleratesDenial?: boolean;
+  /** Plain schemas to decode with, instead of those that are saved for the topics. */
+  readonly plain?: Choices | undefined;
+}
+
+/** Stands for the topic's plain schema, or else for its subject, or else for no schema. */
+type Automatic = { readonly auto?: boolean | undefined };
+export type WantedSchemas = { readonly [Name in keyof Choices]?: (Choice & Automatic) | undefined };
+
+export interface Encoder {
+  /** The schemas that are used, as choices that select the same ones even after new versions. */
+  readonly schemas: ReturnType<SchemaValues['used']>;
+  /** See `SchemaValues.encodeAll`. */
+  encode(messages: readonly Message[], options: Omit<EncodeOptions, 'topic'>): Promise<readonly Message[]>;
+}
+
+/** Belongs to one user, and to one command, request or stream. */
+export class RecordCodec {
+  readonly #registry: LazyRegistry;
+  readonly #cluster: Cluster;
+  readonly #options: CodecOptions;
+  readonly #hasPlainSchema = new Map<string, Promise<boolean | undefined>>();
+
+  constructor(registry: LazyRegistry, cluster: Cluster, options: CodecOptions) {
+    this.#registry = registry;
+    this.#cluster = cluster;
+    this.#options = options;
+  }
+
+  /** Rejects with INVALID_REQUEST if one of the schemas does not exist. */
+  async encoder(topic: string, wanted: WantedSchemas): Promise<Encoder> {
+    const state = await this.#stateFor(wanted);
+    const [keySchema, valueSchema] = PARTS.map((part) => resolved(wanted[`${part}Schema`], state, topic, part));
+    if ((keySchema ?? valueSchema) === undefined) return { schemas: {}, encode: async (messages) => messages };
+
+    const choices = { keySchema, valueSchema };
+    const values = await this.#values(state);
+    return {
+      schemas: values.used(choices, topic),
+      encode: (messages, options) => values.encodeAll(messages, choices, { ...options, topic }),
+    };
+  }
+
+  /** Rejects with a `RegistryError` unless the schemas of the option `plain`, and their message types, exist. */
+  async checkPlain(topics: readonly string[]): Promise<void> {
+    const { plain } = this.#options;
+    if (plain === undefined) return;
+    const values = await this.#values(await this.#stateFor(plain));
+    for (const topic of topics) await values.checkPlain(plain, topic);
+  }
+
+  /** Whether a plain schema is saved for the topic's keys or values. Undefined if the registry cannot be read. */
+  hasPlainSchema(topic: string): Promise<boolean | undefined> {
+    return getOrInsert(this.#hasPlainSchema, topic, async () => {
+      if (this.#registry.options.isOff) return false;
+      const state = await this.#read(() => true, LOOKUP_TIMEOUT_MS).catch(asUnavailable);
+      return state instanceof Error ? undefined : PARTS.some((part) => savedChoice(state, topic, part) !== undefined);
+    });
+  }
+
+  /** Whether `decode` may change any of the messages. It is much cheaper than calling that. */
+  async mayDecode(messages: readonly ConsumedMessage[]): Promise<boolean> {
+    if (this.#options.plain !== undefined || messages.some(mayHaveSchema)) return true;
+    for (const topic of new Set(messages.map((each) => each.topic))) {
+      if ((await this.hasPlainSchema(topic)) ?? messages.some(needsPlainSchema)) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Yields the messages in batches, in which keys and values that have a schema are JSON text. A message that cannot be
+   * decoded keeps its bytes, and gets a `decodeError`. Rejects if the messages need the registry and it stays unavailable.
+   */
+  async *decode(
+    messages: readonly ConsumedMessage[],
+    options: DecodeOptions = {},
+  ): AsyncGenerator<readonly DecodedMessage[]> {
+    if (!(await this.mayDecode(messages))) return yield messages;
+
+    const { SchemaValues } = await import('../schema-registry/load.ts');
+    const suffices = (stale: RegistryState) => SchemaValues.hasSchemasOf(stale, messages);
+    const state = await this.#read(suffices, this.#options.timeoutMs).catch(asUnavailable);
+    if (!(state instanceof Error)) return yield* (await this.#values(state)).decodeAll(messages, options);
+
+    // Schemas from files can still be used.
+    const reported = await this.#withoutRegistry(messages, state);
+    yield* (await this.#values(new RegistryState())).decodeAll(reported, options);
+  }
+
+  /** Reports the failure of the registry in the messages that need it, or rejects if it must not be tolerated. */
+  async #withoutRegistry(messages: readonly ConsumedMessage[], cause: Error): Promise<DecodedMessage[]> {
+    const { plain = {}, toleratesDenial = false } = this.#options;
+    const parts = PARTS.filter((part) => !isFromFiles(plain[`${part}Schema`]));
+    const decodeError = `the schemas cannot be read: ${messageOf(cause)}`;
+
+    const reported: DecodedMessage[] = [];
+    for (const message of messages) {
+      const isCertain =
+        parts.some((part) => plain[`${part}Schema`] !== undefined || hasSchemaId(message, part)) ||
+        (parts.includes('value') && (await this.#hasPlainSchema.get(message.topic)) === true);
+      const isAffected = isCertain || (parts.includes('value') && needsPlainSchema(message));
+      if (isTransientFailure(cause) ? isAffected : isCertain && !toleratesDenial) {
+        const error = cause instanceof KafkaError ? cause.error : 'BROKER_NOT_AVAILABLE';
+        throw new UnreadableSchemas(error, `${nameOf(message)} cannot be decoded, because ${decodeError}`, { cause });
+      }
+      reported.push(isAffected ? changed(message, { decodeError }) : message);
+    }
+    return reported;
+  }
+
+  /** Files need no registry, and no permission to read it. */
+  async #stateFor({ keySchema, valueSchema }: WantedSchemas): Promise<RegistryState> {
+    const { isOff } = this.#registry.options;
+    const needsRegistry = [keySchema, valueSchema].some((each) => each && !isFromFiles(each) && !(each.auto && isOff));
+    return needsRegistry ? this.#read() : new RegistryState();
+  }
+
+  async #read(suffices?: (stale: RegistryState) => boolean, timeoutMs?: number): Promise<RegistryState> {
+    this.#registry.checkIsOn();
+    return this.#registry.store.read(this.#cluster, suffices, timeoutMs);
+  }
+
+  async #values(state: RegistryState): Promise<SchemaValues> {
+    const { SchemaValues } = await import('../schema-registry/load.ts');
+    return new SchemaValues(await this.#registry.load(), this.#options.task, state, this.#options.plain);
+  }
+}
+
+/** Decoding failed for the messages as a whole. Their stored bytes can still be read. */
+export class UnreadableSchemas extends KafkaError {}
+
+function resolved(wanted: WantedSchemas['keySchema'], state: RegistryState, topic: string, part: MessagePart) {
+  if (wanted?.auto !== true) return wanted;
+  const subject = `${topic}-${part}`;
+  const exists = savedChoice(state, topic, part) ?? state.versions(withoutAlias(state, subject))[0];
+  return exists && { subject, ...wanted };
+}
+
+function isFromFiles(choice: Choice | undefined): boolean {
+  return choice !== undefined && 'files' in choice;
+}
+
+/** Returns a failure which means that the registry cannot be read, now or by this user, and throws any other. */
+function asUnavailable(failure: Error): Error {
+  if (failure instanceof KafkaError || failure instanceof RegistryError || isTransientFailure(failure)) return failure;
+  throw failure;
+}
