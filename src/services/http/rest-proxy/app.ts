@@ -10,6 +10,7 @@ import { configRoutes } from './v3/configs.ts';
 import { groupRoutes } from './v3/groups.ts';
 import { recordRoutes } from './v3/records.ts';
 import { restV3Error } from './v3/rest-error.ts';
+import { routesInCluster } from './v3/scope.ts';
 import { topicRoutes } from './v3/topics.ts';
 
 /** Creates the REST Proxy app. It does not listen on a port; pass requests to its `routing` method instead. */
@@ -26,11 +27,12 @@ export async function restProxyApp(options: BaseAppOptions): Promise<FastifyInst
 async function restV3Routes(app: FastifyInstance, context: HttpContext): Promise<void> {
   await app.register(async (v3) => {
     respondToFailures(v3, context.logger, restV3Error, 'application/json');
-    clusterRoutes(v3, context);
-    topicRoutes(v3, context);
-    configRoutes(v3, context);
-    groupRoutes(v3, context);
-    aclRoutes(v3, context);
+    const route = routesInCluster(v3, context);
+    clusterRoutes(v3, route, context);
+    topicRoutes(route, context);
+    configRoutes(route, context);
+    groupRoutes(route);
+    aclRoutes(route);
     await recordRoutes(v3, context);
   });
 }

@@ -1,6 +1,5 @@
 /** REST Proxy v3 routes for ACLs. */
 
-import type { FastifyInstance } from 'fastify';
 import {
   type Acl,
   AclOperation,
@@ -11,12 +10,10 @@ import {
 } from '../../../../../protocol/acls.ts';
 import { createAcls, deleteAcls, describeAcls } from '../../../../admin/acls.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
-import type { HttpContext } from '../../context.ts';
-import type { Resource } from './resource.ts';
 import { badRequest } from './rest-error.ts';
-import { type ClusterParams, Scope } from './scope.ts';
+import type { AddRoute, Resource, Scope } from './scope.ts';
 
-const ACLS = '/v3/clusters/:cluster/acls';
+const ACLS = '/acls';
 const text = { type: 'string' } as const;
 /** The fields of an ACL filter or a new ACL. */
 const fields = {
@@ -32,23 +29,18 @@ const fields = {
   },
 } as const;
 type Fields = FromSchema<typeof fields>;
-type Filter = { Params: ClusterParams; Querystring: Fields };
-const FILTER = { schema: { querystring: fields } };
 
-export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
-  app.get<Filter>(ACLS, FILTER, async (request) => {
-    const scope = await Scope.of(context, request);
+export function aclRoutes(route: AddRoute): void {
+  route('GET', { path: ACLS, querystring: fields }, async (scope, request) => {
     const acls = await describeAcls(scope.client.cluster, filter(request.query));
     const data = acls.map((acl) => aclResource(scope, acl));
     return scope.list('KafkaAcl', ['acls'], data);
   });
-  app.post<{ Params: ClusterParams; Body: Fields }>(ACLS, { schema: { body: fields } }, async (request, reply) => {
-    const { client } = await Scope.of(context, request);
-    await createAcls(client.cluster, [creation(request.body)]);
+  route('POST', { path: ACLS, body: fields }, async (scope, request, reply) => {
+    await createAcls(scope.client.cluster, [creation(request.body)]);
     reply.status(201);
   });
-  app.delete<Filter>(ACLS, FILTER, async (request) => {
-    const scope = await Scope.of(context, request);
+  route('DELETE', { path: ACLS, querystring: fields }, async (scope, request) => {
     const removed = await deleteAcls(scope.client.cluster, [filter(request.query)]);
     return { data: removed.map((acl) => aclResource(scope, acl)) };
   });

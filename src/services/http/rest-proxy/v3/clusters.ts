@@ -1,23 +1,17 @@
 /** REST Proxy v3 routes under `/v3/clusters`, which describe this broker's cluster and the brokers in it. */
 import type { FastifyInstance } from 'fastify';
 import type { HttpContext } from '../../context.ts';
-import type { Resource } from './resource.ts';
-import { type ClusterParams, Scope } from './scope.ts';
+import { type AddRoute, type Resource, Scope } from './scope.ts';
 
-export function clusterRoutes(app: FastifyInstance, context: HttpContext): void {
+export function clusterRoutes(app: FastifyInstance, route: AddRoute, context: HttpContext): void {
   app.get('/v3/clusters', async (request) => {
     const scope = await Scope.of(context, request);
     return scope.clusters(clusterIn(scope));
   });
-  app.get<{ Params: ClusterParams }>('/v3/clusters/:cluster', async (request) =>
-    clusterIn(await Scope.of(context, request)),
-  );
-  app.get<{ Params: ClusterParams }>('/v3/clusters/:cluster/brokers', async (request) => {
-    const scope = await Scope.of(context, request);
-    return scope.list('KafkaBroker', ['brokers'], brokersIn(scope));
-  });
-  app.get<{ Params: ClusterParams & { broker: string } }>('/v3/clusters/:cluster/brokers/:broker', async (request) =>
-    brokersIn(await Scope.of(context, request)).find((broker) => String(broker.broker_id) === request.params.broker),
+  route('GET', '', clusterIn);
+  route('GET', '/brokers', (scope) => scope.list('KafkaBroker', ['brokers'], brokersIn(scope)));
+  route('GET', '/brokers/:broker', (scope) =>
+    brokersIn(scope).find((broker) => String(broker.broker_id) === scope.params.broker),
   );
 }
 

@@ -1,14 +1,12 @@
 /** REST Proxy v3 routes for topic and broker configs. */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
 import { alterConfigs, type ConfigChange, describeConfigs } from '../../../../client/resources/configs.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import { objectOf } from '../../open-api/schemas.ts';
 import { RestError } from '../rest-error.ts';
-import type { Json } from './resource.ts';
 import { badRequest } from './rest-error.ts';
-import { type ClusterParams, Scope } from './scope.ts';
+import type { AddRoute, Json, Params, Scope } from './scope.ts';
 
 /** The names of Kafka's `ConfigSource` values, indexed by their numeric code. */
 const SOURCES = [
@@ -34,10 +32,6 @@ const change = {
 const MAX_CHANGES = 1000;
 const changes = objectOf({ data: { type: 'array', maxItems: MAX_CHANGES, items: { ...change, required: ['name'] } } });
 
-type Params = ClusterParams & Readonly<Record<string, string>>;
-type Change = { Params: Params; Body: FromSchema<typeof change> };
-type Changes = { Params: Params; Body: FromSchema<typeof changes> };
-
 /**
  * Describes a type of resource that has configs, including its URL path and how a resource of that type is identified.
  */
@@ -53,23 +47,23 @@ interface Owner {
 const OWNERS: readonly Owner[] = [
   {
     kind: 'KafkaTopicConfig',
-    route: '/v3/clusters/:cluster/topics/:topic/configs',
+    route: '/topics/:topic/configs',
     resourceType: ConfigResourceType.TOPIC,
-    resourceName: ({ topic = '' }) => topic,
-    path: ({ topic = '' }) => ['topics', topic, 'configs'],
+    resourceName: ({ topic }) => topic,
+    path: ({ topic }) => ['topics', topic, 'configs'],
     fields: ({ topic }) => ({ topic_name: topic }),
   },
   {
     kind: 'KafkaBrokerConfig',
-    route: '/v3/clusters/:cluster/brokers/:broker/configs',
+    route: '/brokers/:broker/configs',
     resourceType: ConfigResourceType.BROKER,
-    resourceName: ({ broker = '' }) => broker,
-    path: ({ broker = '' }) => ['brokers', broker, 'configs'],
+    resourceName: ({ broker }) => broker,
+    path: ({ broker }) => ['brokers', broker, 'configs'],
     fields: ({ broker }) => ({ broker_id: Number(broker) }),
   },
   {
     kind: 'KafkaClusterConfig',
-    route: '/v3/clusters/:cluster/broker-configs',
+    route: '/broker-configs',
     resourceType: ConfigResourceType.BROKER,
     resourceName: () => '',
     path: () => ['broker-configs'],
@@ -77,11 +71,10 @@ const OWNERS: readonly Owner[] = [
   },
 ];
 
-export function configRoutes(app: FastifyInstance, context: HttpContext): void {
+export function configRoutes(route: AddRoute, context: HttpContext): void {
   for (const owner of OWNERS) {
-    const read = async (request: FastifyRequest<{ Params: Params }>) => {
-      const scope = await Scope.of(context, request);
-      const { params } = request;
+    const read = async (scope: Scope) => {
+      const { params } = scope;
       const path = owner.path(params);
       const configs = await describeConfigs(scope.client.cluster, resourceOf(owner, params));
       const data = configs.map((config) =>
@@ -98,30 +91,29 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
       );
       return scope.list(owner.kind, path, data);
     };
-    const alter = async (request: FastifyRequest<{ Params: Params }>, changes: readonly ConfigChange[]) => {
-      const { client } = await Scope.of(context, request);
-      const resource = resourceOf(owner, request.params);
+    const alter = async ({ client, params }: Scope, changes: readonly ConfigChange[]) => {
+      const resource = resourceOf(owner, params);
       if (resource.type === ConfigResourceType.TOPIC) context.systemTopics.rejectConfigChanges(resource.name, changes);
       await alterConfigs(client.cluster, resource, changes);
     };
 
-    app.get<{ Params: Params }>(owner.route, read);
-    app.get<{ Params: Params }>(`${owner.route}/:config`, async (request) => {
-      const { data } = await read(request);
-      const found = data.find(({ name }: Json) => name === request.params.config);
-      if (found === undefined) throw new RestError(404, `this resource has no config ${request.params.config}`);
+    route('GET', owner.route, read);
+    route('GET', `${owner.route}/:config`, async (scope) => {
+      const { data } = await read(scope);
+      const found = data.find(({ name }: Json) => name === scope.params.config);
+      if (found === undefined) throw new RestError(404, `this resource has no config ${scope.params.config}`);
       return found;
     });
-    app.put<Change>(`${owner.route}/:config`, { schema: { body: change } }, async (request, reply) => {
-      await alter(request, [changeOf({ name: request.params.config!, value: request.body.value })]);
+    route('PUT', { path: `${owner.route}/:config`, body: change }, async (scope, request, reply) => {
+      await alter(scope, [changeOf({ name: scope.params.config, value: request.body.value })]);
       reply.status(204);
     });
-    app.delete<{ Params: Params }>(`${owner.route}/:config`, async (request, reply) => {
-      await alter(request, [changeOf({ name: request.params.config!, operation: 'DELETE' })]);
+    route('DELETE', `${owner.route}/:config`, async (scope, _request, reply) => {
+      await alter(scope, [changeOf({ name: scope.params.config, operation: 'DELETE' })]);
       reply.status(204);
     });
-    app.post<Changes>(`${owner.route}::alter`, { schema: { body: changes } }, async (request, reply) => {
-      await alter(request, request.body.data.map(changeOf));
+    route('POST', { path: `${owner.route}::alter`, body: changes }, async (scope, request, reply) => {
+      await alter(scope, request.body.data.map(changeOf));
       reply.status(204);
     });
   }

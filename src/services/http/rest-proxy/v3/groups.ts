@@ -1,25 +1,17 @@
 /** `/v3/clusters/{id}/consumer-groups`: groups, their members and their lag. */
 
-import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { Member } from '../../../../client/groups/descriptions.ts';
 import { findGroup, type Group, type Lag, lagsOf, listGroupsForDisplay } from '../../../../client/groups/groups.ts';
 import { totalLag } from '../../../../client/groups/total-lag.ts';
-import type { HttpContext } from '../../context.ts';
 import { RestError } from '../rest-error.ts';
-import type { Resource } from './resource.ts';
-import { type ClusterParams, Scope } from './scope.ts';
+import type { AddRoute, Resource, Scope } from './scope.ts';
 
-type GroupParams = ClusterParams & { readonly group: string };
-type ConsumerParams = GroupParams & { readonly consumer: string };
-type LagParams = GroupParams & { readonly topic: string; readonly partition: string };
+const GROUPS = '/consumer-groups';
 
-const GROUPS = '/v3/clusters/:cluster/consumer-groups';
-
-export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
-  app.get<{ Params: ClusterParams }>(GROUPS, async (request) => {
-    const scope = await Scope.of(context, request);
+export function groupRoutes(route: AddRoute): void {
+  route('GET', GROUPS, async (scope) => {
     const { cluster } = scope.client;
     const data = [];
     for (const { groupId, type } of await listGroupsForDisplay(cluster)) {
@@ -30,53 +22,44 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     return scope.list('KafkaConsumerGroup', ['consumer-groups'], data);
   });
 
-  app.get<{ Params: GroupParams }>(`${GROUPS}/:group`, async (request) => {
-    const scope = await Scope.of(context, request);
-    return groupResource(scope, await findGroup(scope.client.cluster, request.params.group));
-  });
+  route('GET', `${GROUPS}/:group`, async (scope) => groupResource(scope, await groupIn(scope)));
 
-  app.get<{ Params: GroupParams }>(`${GROUPS}/:group/consumers`, async (request) => {
-    const scope = await Scope.of(context, request);
-    const { groupId, members } = await findGroup(scope.client.cluster, request.params.group);
+  route('GET', `${GROUPS}/:group/consumers`, async (scope) => {
+    const { groupId, members } = await groupIn(scope);
     const data = members.map((member) => consumerResource(scope, groupId, member));
     return scope.list('KafkaConsumer', ['consumer-groups', groupId, 'consumers'], data);
   });
 
-  app.get<{ Params: ConsumerParams }>(`${GROUPS}/:group/consumers/:consumer`, async (request) => {
-    const scope = await Scope.of(context, request);
-    const { groupId, members } = await findGroup(scope.client.cluster, request.params.group);
-    return consumerResource(scope, groupId, memberNamed(members, request.params.consumer));
+  route('GET', `${GROUPS}/:group/consumers/:consumer`, async (scope) => {
+    const { groupId, members } = await groupIn(scope);
+    return consumerResource(scope, groupId, memberNamed(members, scope.params.consumer));
   });
 
-  app.get<{ Params: ConsumerParams }>(`${GROUPS}/:group/consumers/:consumer/assignments`, async (request) => {
-    const scope = await Scope.of(context, request);
-    const { groupId, members } = await findGroup(scope.client.cluster, request.params.group);
-    const { memberId, partitions } = memberNamed(members, request.params.consumer);
+  route('GET', `${GROUPS}/:group/consumers/:consumer/assignments`, async (scope) => {
+    const { groupId, members } = await groupIn(scope);
+    const { memberId, partitions } = memberNamed(members, scope.params.consumer);
     const data = partitions.map((each) => assignmentResource(scope, groupId, memberId, each));
     const path = ['consumer-groups', groupId, 'consumers', memberId, 'assignments'];
     return scope.list('KafkaConsumerAssignment', path, data);
   });
 
-  app.get<{ Params: GroupParams }>(`${GROUPS}/:group/lags`, async (request) => {
-    const scope = await Scope.of(context, request);
-    const { group } = request.params;
-    const data = (await lagsIn(scope, group)).map((lag) => lagResource(scope, group, lag));
+  route('GET', `${GROUPS}/:group/lags`, async (scope) => {
+    const { group } = scope.params;
+    const data = (await lagsIn(scope)).map((lag) => lagResource(scope, group, lag));
     return scope.list('KafkaConsumerLag', ['consumer-groups', group, 'lags'], data);
   });
 
-  app.get<{ Params: LagParams }>(`${GROUPS}/:group/lags/:topic/partitions/:partition`, async (request) => {
-    const scope = await Scope.of(context, request);
-    const { group, topic, partition } = request.params;
-    const lags = await lagsIn(scope, group);
+  route('GET', `${GROUPS}/:group/lags/:topic/partitions/:partition`, async (scope) => {
+    const { group, topic, partition } = scope.params;
+    const lags = await lagsIn(scope);
     const found = lags.find((lag) => lag.topic === topic && String(lag.partition) === partition);
     if (found === undefined) throw new RestError(404, `Consumer group ${group} has no lag for ${topic}-${partition}.`);
     return lagResource(scope, group, found);
   });
 
-  app.get<{ Params: GroupParams }>(`${GROUPS}/:group/lag-summary`, async (request) => {
-    const scope = await Scope.of(context, request);
-    const { group } = request.params;
-    const lags = (await lagsIn(scope, group)).map(known);
+  route('GET', `${GROUPS}/:group/lag-summary`, async (scope) => {
+    const { group } = scope.params;
+    const lags = (await lagsIn(scope)).map(known);
     const [most] = lags.toSorted((a, b) => b.lag - a.lag);
     if (most === undefined) throw new RestError(404, `Consumer group ${group} has no offsets.`);
 
@@ -106,8 +89,12 @@ function known({ end, lag, ...rest }: Lag): Lag & { readonly end: number; readon
   throw new KafkaError('LEADER_NOT_AVAILABLE', `the lag of ${partitionName(rest)} is unknown: ${why}`);
 }
 
-async function lagsIn({ client: { cluster } }: Scope, group: string): Promise<Lag[]> {
-  return lagsOf(cluster, await findGroup(cluster, group));
+function groupIn({ client, params }: Scope): Promise<Group> {
+  return findGroup(client.cluster, params.group);
+}
+
+async function lagsIn(scope: Scope): Promise<Lag[]> {
+  return lagsOf(scope.client.cluster, await groupIn(scope));
 }
 
 /**

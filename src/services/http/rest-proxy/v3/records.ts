@@ -27,10 +27,8 @@ import { loginEnded } from '../../server/authentication.ts';
 import { jsonParser } from '../../server/json-bodies.ts';
 import { RETRIABLE_KAFKA_ERROR, RestError } from '../rest-error.ts';
 import { JsonStream, JsonStreamError } from './json-stream.ts';
-import type { Json } from './resource.ts';
 import { badRequest, restV3Error } from './rest-error.ts';
-import { Scope } from './scope.ts';
-import type { TopicParams } from './topics.ts';
+import { type Json, type Params, Scope } from './scope.ts';
 
 const RECORDS = '/v3/clusters/:cluster/topics/:topic/records';
 /** The maximum number of entries in a `records:batch` request. Confluent's REST Proxy has the same limit. */
@@ -79,7 +77,7 @@ interface Target {
 
 export async function recordRoutes(app: FastifyInstance, context: HttpContext): Promise<void> {
   app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(context.timeBudget, isRecordData));
-  app.post<{ Params: TopicParams; Body: Json | undefined }>(`${RECORDS}::batch`, async (request, reply) => {
+  app.post<{ Params: Params; Body: Json | undefined }>(`${RECORDS}::batch`, async (request, reply) => {
     const { client, clusterId } = await Scope.of(context, request);
     const target = { client, clusterId, topic: request.params.topic };
     const entries = request.body?.entries;
@@ -108,7 +106,7 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
     // Require the JSON content type: browsers let any page send other types to this host without a CORS preflight.
     streaming.addContentTypeParser('application/json', (_request, payload, done) => done(null, payload));
     const options = { config: { isEndless: true } };
-    streaming.post<{ Params: TopicParams; Body: Readable | undefined }>(RECORDS, options, async (request, reply) => {
+    streaming.post<{ Params: Params; Body: Readable | undefined }>(RECORDS, options, async (request, reply) => {
       const { client, clusterId } = await Scope.of(context, request);
       const target = { client, clusterId, topic: request.params.topic, login: context.loginOf(request) };
       if (request.body === undefined) throw badRequest('the body contains no record');

@@ -1,14 +1,40 @@
-import type { FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
 import { sameClusterId } from '../../../../../protocol/cluster-id.ts';
 import type { ClusterMetadata } from '../../../../client/cluster.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
 import type { HttpContext } from '../../context.ts';
+import type { Request } from '../../route.ts';
 import { baseUrl } from '../base-url.ts';
 import { RestError } from '../rest-error.ts';
-import type { Json, Resource } from './resource.ts';
 
-export interface ClusterParams {
-  readonly cluster: string;
+export type Json = Readonly<Record<string, unknown>>;
+
+/** A v3 API resource, such as a `KafkaTopic` at `/v3/clusters/…/topics/t`. */
+export interface Resource {
+  readonly kind: string;
+  readonly metadata: { readonly self: string; readonly resource_name?: string };
+  readonly cluster_id: string;
+  readonly [field: string]: unknown;
+}
+
+/** The parameters of a URL. A route has only those that its path names. */
+export type Params = Readonly<Record<'topic' | 'partition' | 'broker' | 'config' | 'group' | 'consumer', string>>;
+
+/** Adds a route whose path is relative to `/v3/clusters/:cluster`. */
+export type AddRoute = <const Query, const Body>(
+  method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE',
+  target: string | { readonly path: string; readonly querystring?: Query; readonly body?: Body },
+  handle: (scope: Scope, request: Request<unknown, Query, Body>, reply: FastifyReply) => unknown,
+) => void;
+
+export function routesInCluster(app: FastifyInstance, context: HttpContext): AddRoute {
+  return (method, target, handle) => {
+    const { path, ...schema } = typeof target === 'string' ? { path: target } : target;
+    const handler = async (request: FastifyRequest, reply: FastifyReply) =>
+      handle(await Scope.of(context, request), request as Parameters<typeof handle>[1], reply);
+    const options: RouteOptions = { method, url: `/v3/clusters/:cluster${path}`, schema, handler };
+    app.route(options);
+  };
 }
 
 /** Path segments relative to a cluster, such as `['topics', 't']`. */
@@ -19,12 +45,14 @@ export class Scope {
   readonly client: LocalClient;
   readonly metadata: ClusterMetadata;
   readonly clusterId: string;
+  readonly params: Params;
   readonly #base: string;
 
   private constructor(client: LocalClient, metadata: ClusterMetadata, request: FastifyRequest) {
     this.client = client;
     this.metadata = metadata;
     this.clusterId = metadata.clusterId ?? '';
+    this.params = request.params as Params;
     this.#base = `${baseUrl(request)}/v3/clusters`;
   }
 
@@ -36,10 +64,8 @@ export class Scope {
     const client = context.clientOf(request);
     const metadata = await client.metadata([]);
     const scope = new Scope(client, metadata, request);
-    const { cluster = scope.clusterId, broker } = request.params as Partial<
-      ClusterParams & { readonly broker: string }
-    >;
-    if (!sameClusterId(cluster ?? '', scope.clusterId)) {
+    const { cluster = scope.clusterId, broker } = request.params as Partial<Record<string, string>>;
+    if (!sameClusterId(cluster, scope.clusterId)) {
       throw new RestError(404, `there is no cluster ${cluster} here; GET /v3/clusters shows this cluster's ID`);
     }
     if (broker !== undefined && !metadata.brokers.some(({ nodeId }) => String(nodeId) === broker)) {

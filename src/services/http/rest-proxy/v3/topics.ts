@@ -1,23 +1,14 @@
 /** `/v3/clusters/{id}/topics`: topics, their partitions and replicas. */
-import type { FastifyInstance } from 'fastify';
 import { addPartitions } from '../../../../admin/partitions.ts';
 import type { TopicMetadata } from '../../../../client/cluster.ts';
-import { errorOf, throwIfFailed } from '../../../../client/errors.ts';
+import { throwIfFailed } from '../../../../client/errors.ts';
 import { withRetriesDeleted } from '../../../../client/groups/groups.ts';
-import type { LocalClient } from '../../../../client/local/local-client.ts';
-import type { FromSchema } from '../../../records/json/from-schema.ts';
 import type { HttpContext } from '../../context.ts';
 import { describeCreated } from '../../created-topic.ts';
 import { objectOf } from '../../open-api/schemas.ts';
 import { RestError } from '../rest-error.ts';
-import type { Resource } from './resource.ts';
-import { type ClusterParams, Scope } from './scope.ts';
+import type { AddRoute, Resource, Scope } from './scope.ts';
 
-export interface TopicParams extends ClusterParams {
-  readonly topic: string;
-}
-
-type PartitionParams = TopicParams & { readonly partition: string };
 type Partition = TopicMetadata['partitions'][number];
 
 const count = { type: 'integer', minimum: -1, maximum: 2 ** 31 - 1 } as const;
@@ -37,22 +28,18 @@ const newTopic = {
   required: ['topic_name'],
 } as const;
 const newCount = objectOf({ partitions_count: count });
-type NewTopic = { Params: ClusterParams; Body: FromSchema<typeof newTopic> };
-type NewCount = { Params: TopicParams; Body: FromSchema<typeof newCount> };
 
-const TOPICS = '/v3/clusters/:cluster/topics';
+const TOPICS = '/topics';
 const PARTITION = `${TOPICS}/:topic/partitions/:partition`;
 
-export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
-  app.get<{ Params: ClusterParams }>(TOPICS, async (request) => {
-    const scope = await Scope.of(context, request);
+export function topicRoutes(route: AddRoute, context: HttpContext): void {
+  route('GET', TOPICS, async (scope) => {
     const { topics } = await scope.client.metadata(null);
     const data = topics.map((topic) => topicResource(scope, topic));
     data.sort((a, b) => (String(a.topic_name) < String(b.topic_name) ? -1 : 1));
     return scope.list('KafkaTopic', ['topics'], data);
   });
-  app.post<NewTopic>(TOPICS, { schema: { body: newTopic } }, async (request, reply) => {
-    const scope = await Scope.of(context, request);
+  route('POST', { path: TOPICS, body: newTopic }, async (scope, request, reply) => {
     const { topic_name: name, partitions_count: numPartitions, replication_factor: replicationFactor } = request.body;
     const configs = Object.fromEntries(request.body.configs.map((each) => [each.name, String(each.value)]));
     const validateOnly = request.body.validate_only === true;
@@ -63,61 +50,52 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     const found = validateOnly ? null : await describeCreated(scope.client, name);
     return topicResource(scope, found ?? { name, isInternal: false, partitions: [] });
   });
-  app.get<{ Params: TopicParams }>(`${TOPICS}/:topic`, async (request) => {
-    const scope = await Scope.of(context, request);
-    return topicResource(scope, await topicNamed(scope.client, request.params.topic));
-  });
-  app.patch<NewCount>(`${TOPICS}/:topic`, { schema: { body: newCount } }, async (request) => {
-    const scope = await Scope.of(context, request);
-    const { topic } = request.params;
+  route('GET', `${TOPICS}/:topic`, async (scope) => topicResource(scope, await topicIn(scope)));
+  route('PATCH', { path: `${TOPICS}/:topic`, body: newCount }, async (scope, request) => {
+    const { topic } = scope.params;
     context.systemTopics.refuse(topic, 'adding partitions');
     await addPartitions(scope.client.cluster, topic, request.body.partitions_count);
-    return topicResource(scope, await topicNamed(scope.client, topic));
+    return topicResource(scope, await topicIn(scope));
   });
-  app.delete<{ Params: TopicParams }>(`${TOPICS}/:topic`, async (request, reply) => {
-    const { client } = await Scope.of(context, request);
-    context.systemTopics.refuse(request.params.topic, 'deleting it');
-    const [deleted] = await withRetriesDeleted(client.cluster, () => client.deleteTopics([request.params.topic]));
-    const error = errorOf(deleted!, `Deleting ${request.params.topic}`);
-    if (error !== null) throw error;
+  route('DELETE', `${TOPICS}/:topic`, async (scope, _request, reply) => {
+    context.systemTopics.refuse(scope.params.topic, 'deleting it');
+    const [deleted] = await withRetriesDeleted(scope.client.cluster, () =>
+      scope.client.deleteTopics([scope.params.topic]),
+    );
+    throwIfFailed(deleted!, `Deleting ${scope.params.topic}`);
     reply.status(204);
   });
 
-  app.get<{ Params: TopicParams }>(`${TOPICS}/:topic/partitions`, async (request) => {
-    const scope = await Scope.of(context, request);
-    const { topic } = request.params;
-    const { partitions } = await topicNamed(scope.client, topic);
+  route('GET', `${TOPICS}/:topic/partitions`, async (scope) => {
+    const { topic } = scope.params;
+    const { partitions } = await topicIn(scope);
     const data = partitions.map((partition) => partitionResource(scope, topic, partition));
     return scope.list('KafkaPartition', ['topics', topic, 'partitions'], data);
   });
-  app.get<{ Params: PartitionParams }>(PARTITION, async (request) => {
-    const scope = await Scope.of(context, request);
-    return partitionResource(scope, request.params.topic, await partitionNamed(scope.client, request.params));
-  });
-  app.get<{ Params: PartitionParams }>(`${PARTITION}/replicas`, async (request) => {
-    const scope = await Scope.of(context, request);
-    const { topic } = request.params;
-    const partition = await partitionNamed(scope.client, request.params);
+  route('GET', PARTITION, async (scope) => partitionResource(scope, scope.params.topic, await partitionIn(scope)));
+  route('GET', `${PARTITION}/replicas`, async (scope) => {
+    const { topic } = scope.params;
+    const partition = await partitionIn(scope);
     const data = partition.replicaNodes.map((broker) => replicaResource(scope, topic, partition, broker));
     return scope.list('KafkaReplica', ['topics', topic, 'partitions', partition.partitionIndex, 'replicas'], data);
   });
-  app.get<{ Params: PartitionParams & { broker: string } }>(`${PARTITION}/replicas/:broker`, async (request) => {
-    const scope = await Scope.of(context, request);
-    const partition = await partitionNamed(scope.client, request.params);
-    const broker = partition.replicaNodes.find((id) => String(id) === request.params.broker);
+  route('GET', `${PARTITION}/replicas/:broker`, async (scope) => {
+    const partition = await partitionIn(scope);
+    const broker = partition.replicaNodes.find((id) => String(id) === scope.params.broker);
     if (broker === undefined) {
-      throw new RestError(404, `broker ${request.params.broker} has no replica of this partition`);
+      throw new RestError(404, `broker ${scope.params.broker} has no replica of this partition`);
     }
-    return replicaResource(scope, request.params.topic, partition, broker);
+    return replicaResource(scope, scope.params.topic, partition, broker);
   });
 }
 
-function topicNamed(client: LocalClient, topic: string): Promise<TopicMetadata> {
-  return client.topicMetadata(topic, { allowAutoTopicCreation: false });
+function topicIn({ client, params }: Scope): Promise<TopicMetadata> {
+  return client.topicMetadata(params.topic, { allowAutoTopicCreation: false });
 }
 
-async function partitionNamed(client: LocalClient, { topic, partition }: PartitionParams): Promise<Partition> {
-  const { partitions } = await topicNamed(client, topic);
+async function partitionIn(scope: Scope): Promise<Partition> {
+  const { topic, partition } = scope.params;
+  const { partitions } = await topicIn(scope);
   const found = partitions.find(({ partitionIndex }) => String(partitionIndex) === partition);
   if (found === undefined) throw new RestError(404, `topic ${topic} has no partition ${partition}`);
   return found;
