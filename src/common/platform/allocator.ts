@@ -1,4 +1,4 @@
-import { loadKoffi } from './native.ts';
+import { cFunction } from './native.ts';
 
 /** Parameters of `mallopt`. */
 const M_TRIM_THRESHOLD = -1;
@@ -11,11 +11,8 @@ const MAPPED_BYTES = 4 * 1024 ** 2;
  */
 export function returnLargeBuffers(): void {
   if (process.platform !== 'linux') return;
-  try {
-    const mallopt = loadKoffi().load(null).func('int mallopt(int, int)');
-    mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
-    mallopt(M_TRIM_THRESHOLD, 2 * MAPPED_BYTES);
-  } catch {
-    // koffi is optional, and other C libraries neither have this function nor need it.
-  }
+  // Other C libraries neither have this function nor need it.
+  const mallopt = cFunction<(parameter: number, value: number) => number>('int mallopt(int, int)');
+  mallopt?.(M_MMAP_THRESHOLD, MAPPED_BYTES);
+  mallopt?.(M_TRIM_THRESHOLD, 2 * MAPPED_BYTES);
 }

@@ -14,6 +14,18 @@ export function loadKoffi() {
   return load(`@koromix/koffi-${process.platform}-${process.arch}`);
 }
 
+/**
+ * Binds the C library's function that `prototype` declares. Returns undefined if the library lacks it or koffi's binary
+ * is missing.
+ */
+export function cFunction<Bound>(prototype: string, load = loadKoffi): Bound | undefined {
+  try {
+    return load().load(null).func(prototype);
+  } catch {
+    return undefined;
+  }
+}
+
 const ARCHITECTURES_64_BIT: readonly string[] = ['arm64', 'ppc64', 'riscv64', 'x64'];
 
 /**

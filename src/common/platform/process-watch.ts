@@ -1,4 +1,5 @@
 /** Process statistics from Node and the operating system. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import {
   constants,
@@ -7,6 +8,7 @@ import {
   PerformanceObserver,
   performance,
 } from 'node:perf_hooks';
+import { descriptorLimit } from './files/descriptors.ts';
 import { monotonic, nextIteration, now } from './real-time.ts';
 
 /** The interval at which the event loop's delay is sampled. */
@@ -126,14 +128,12 @@ export interface ProcFigures {
 export function procFigures(): ProcFigures | null {
   try {
     const open = readdirSync('/proc/self/fd');
-    const limits = readFileSync('/proc/self/limits', 'utf8');
     const status = readFileSync('/proc/self/status', 'utf8');
     const kibibytes = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]);
-    const limit = /^Max open files\s+(\d+)/m.exec(limits)?.[1];
     return {
       // Subtract the descriptor that was opened to list the directory.
       openFiles: open.length - 1,
-      maxFiles: limit === undefined ? Number.POSITIVE_INFINITY : Number(limit),
+      maxFiles: descriptorLimit(),
       virtualBytes: kibibytes('VmSize') * 1024,
       dataBytes: kibibytes('VmData') * 1024,
       threads: Number(/^Threads:\s+(\d+)/m.exec(status)?.[1]),

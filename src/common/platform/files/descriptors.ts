@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { sleep } from '../../async/sleep.ts';
 import { SystemClock } from '../clock.ts';
 import { codeOf } from '../failure.ts';
-import { loadKoffi } from '../native.ts';
+import { cFunction } from '../native.ts';
 import { descriptorOf } from '../network/node-internals.ts';
 
 /** The maximum number of descriptors reserved for files, enough for all short-lived file operations. */
@@ -21,22 +21,16 @@ const RETRY_MS = 20;
 export const DESCRIPTORS_EXHAUSTED =
   'the process is running out of file descriptors; raise ulimit -n, or LimitNOFILE in its systemd unit';
 
+const NO_LIMIT = Number.POSITIVE_INFINITY;
+
 /** The number of files and sockets that this process may open; `Infinity` if unknown, as on Windows. */
 export function descriptorLimit(): number {
-  if (process.platform === 'darwin') return descriptorTableSize();
-  if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
+  // macOS has no `/proc`.
+  if (process.platform === 'darwin') return cFunction<() => number>('int getdtablesize(void)')?.() ?? NO_LIMIT;
+  if (process.platform !== 'linux') return NO_LIMIT;
   // Read the soft limit, which Node raises to the hard limit at startup.
   const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
-  return limit === undefined ? Number.POSITIVE_INFINITY : Number(limit);
-}
-
-/** Asks the C library for the limit, because macOS has no `/proc`. */
-function descriptorTableSize(): number {
-  try {
-    return loadKoffi().load(null).func('int getdtablesize(void)')();
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
+  return limit === undefined ? NO_LIMIT : Number(limit);
 }
 
 /**

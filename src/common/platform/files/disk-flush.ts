@@ -5,7 +5,7 @@
 import { promises } from 'node:fs';
 import { release } from 'node:os';
 import { Semaphore } from '../../async/semaphore.ts';
-import { loadKoffi } from '../native.ts';
+import { cFunction } from '../native.ts';
 
 export type SyncFileSystem = (descriptor: number) => Promise<void>;
 
@@ -31,13 +31,8 @@ export async function loadSyncFileSystem(directory: string): Promise<SyncFileSys
   if (process.platform !== 'linux' || !reportsErrors(release())) return undefined;
   const { type } = await promises.statfs(directory);
   if (!SUPPORTED.has(type)) return undefined;
-  try {
-    const koffi = loadKoffi();
-    const syncfs: NativeFlush = koffi.load(null).func('int syncfs(int)');
-    return promisifyFlush(syncfs);
-  } catch {
-    return undefined;
-  }
+  const syncfs = cFunction<NativeFlush>('int syncfs(int)');
+  return syncfs && promisifyFlush(syncfs);
 }
 
 /** Runs the call in the thread pool. */

@@ -3,7 +3,7 @@
  * its disk has failed (SIGBUS), or if `unmap` has been called (SIGSEGV). Therefore, map only immutable files, and do
  * not keep references to the mapped bytes.
  */
-import { loadKoffi64 } from '../native.ts';
+import { cFunction, loadKoffi64 } from '../native.ts';
 
 export interface MappedMemory {
   readonly bytes: Buffer;
@@ -37,20 +37,16 @@ export interface Maps {
  */
 export function loadMaps(): Maps | undefined {
   if (process.platform !== 'linux' && process.platform !== 'darwin') return undefined;
-  try {
-    const library = loadKoffi64().load(null);
-    const mmap: Mmap = library.func('void *mmap(void *, size_t, int, int, int, int64_t)');
-    const munmap: Munmap = library.func('int munmap(void *, size_t)');
-    return {
-      map(descriptor, at, size) {
-        const address = mmap(null, size, PROT_READ, MAP_SHARED, descriptor, at);
-        return address === MAP_FAILED ? undefined : address;
-      },
-      unmap: (address, size) => void munmap(address, size),
-    };
-  } catch {
-    return undefined;
-  }
+  const mmap = cFunction<Mmap>('void *mmap(void *, size_t, int, int, int, int64_t)', loadKoffi64);
+  const munmap = cFunction<Munmap>('int munmap(void *, size_t)');
+  if (mmap === undefined || munmap === undefined) return undefined;
+  return {
+    map(descriptor, at, size) {
+      const address = mmap(null, size, PROT_READ, MAP_SHARED, descriptor, at);
+      return address === MAP_FAILED ? undefined : address;
+    },
+    unmap: (address, size) => void munmap(address, size),
+  };
 }
 
 /**

@@ -4,7 +4,7 @@
  * therefore share one (ADR 0090).
  */
 import { fstatSync } from 'node:fs';
-import { loadKoffi } from '../native.ts';
+import { cFunction } from '../native.ts';
 import { type NativeFlush, promisifyFlush } from './disk-flush.ts';
 
 export type Flush = (descriptor: number) => Promise<void>;
@@ -56,12 +56,8 @@ export function sharedFlush({ plain, full }: FlushCalls): Flush {
 export function plainFlush(fallback: Flush): Flush {
   let flush: Flush | undefined;
   const load = (): Flush => {
-    try {
-      const fsync: NativeFlush = loadKoffi().load(null).func('int fsync(int)');
-      return promisifyFlush(fsync);
-    } catch {
-      return fallback;
-    }
+    const fsync = cFunction<NativeFlush>('int fsync(int)');
+    return fsync === undefined ? fallback : promisifyFlush(fsync);
   };
   return (descriptor) => {
     flush ??= load();
