@@ -135,10 +135,6 @@ export async function* piecesOf(source: Source, { signal, pace }: PutOptions = {
 export class WrittenContent {
   readonly #parts: { readonly length: number; readonly crc: number }[] = [];
 
-  get sizeBytes(): number {
-    return this.#parts.reduce((sum, { length }) => sum + length, 0);
-  }
-
   add(part: Buffer): void {
     this.#parts.push({ length: part.length, crc: crc32c(part) });
   }
