@@ -60,7 +60,6 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
     });
 
   creationRoute(app, context, instances);
-  recordsRoute(app, context, instances);
   command('delete', '', (request) => instances.delete(lookupOf(request, context)));
 
   command('post', '/subscription', async (request) => {
@@ -105,6 +104,8 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
       offsets: committed.map(({ topic, partition, offset, metadata = '' }) => ({ topic, partition, offset, metadata })),
     };
   });
+
+  recordsRoute(app, context, instances);
 }
 
 function creationRoute(app: FastifyInstance, context: HttpContext, instances: ConsumerInstances): void {
