@@ -11,19 +11,16 @@ import type { Clock } from '../../common/platform/clock.ts';
 import { toUtf8, utf8Chunks } from '../../common/platform/decode-text.ts';
 import { MAX_LINE_BYTES, type NumberedLines, splitLines } from '../../services/records/files/lines.ts';
 import { isBinaryByte } from '../../services/records/messages/undecoded.ts';
+import type { ConversionOptions } from '../../services/schema-registry/formats/conversion.ts';
 import { readBytes, UsageError } from './arguments.ts';
 import { unescaped } from './message-format.ts';
 import { hasSchema, type SchemaFlags } from './schemas.ts';
 import type { Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
-export interface InputFlags extends SchemaFlags {
+export interface InputFlags extends SchemaFlags, ConversionOptions {
   readonly json?: boolean;
-  readonly csv?: boolean;
   readonly headerLine?: number;
-  readonly nullText?: string;
-  readonly timeZone?: string;
-  readonly keyField?: string;
   readonly keyDelimiter?: string;
   readonly delimiter?: string;
   readonly emptyAsNull?: boolean;

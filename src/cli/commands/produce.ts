@@ -68,7 +68,7 @@ export async function produce(
   const partitioner = partitionerOf(session, flags);
   const { skipRejected = false } = flags;
   const progress = new ImportProgress(topic, flags.resume);
-  let inFlight: InFlight | undefined;
+  let inFlight: Sending | undefined;
   const producer = new Producer(cluster, {
     acks,
     partitioner,
@@ -77,7 +77,7 @@ export async function produce(
     compression: flags.compression ?? 'none',
     metadataMaxAgeMs: METADATA_MAX_AGE_MS,
     onWritten: (at, outcome) => {
-      if (inFlight !== undefined) inFlight.written[inFlight.indexes[at]!] = outcome;
+      if (inFlight !== undefined) inFlight.outcomes[inFlight.indexes[at]!] = outcome;
     },
   });
 
@@ -89,31 +89,52 @@ export async function produce(
   const checkRetention = flags.allowExpired === true ? undefined : retentionCheck(cluster, topic);
 
   /** Converts a batch to messages. A line that cannot be sent stops the import, or is left out with its outcome. */
-  const prepare = async ({ lines, numbers }: NumberedLines) => {
-    const rejected = new Map<number, RejectedLine>();
+  const prepare = async (batch: NumberedLines): Promise<Sending> => {
+    const { lines, numbers } = batch;
+    const outcomes = new Array<ProduceOutcome | undefined>(lines.length);
+    const reject = (at: number, { error, message }: KafkaError): void => {
+      outcomes[at] = { partition: -1, offset: -1, timestamp: -1, error: new RejectedLine(error, message) };
+    };
     for (let at = lines.indexOf(TOO_LONG); at >= 0; at = lines.indexOf(TOO_LONG, at + 1)) {
-      rejected.set(at, tooLong(await input.maxLineBytes(), topic));
+      reject(at, tooLong(await input.maxLineBytes(), topic));
     }
-    const parsed = lines.map((line, at) => (rejected.has(at) ? {} : parse(line, numbers[at]!)));
-    const encoded = await encode(parsed, (at, { error, message }) =>
-      rejected.set(at, new RejectedLine(error, message)),
-    );
+    const parsed = lines.map((line, at) => (line === TOO_LONG ? {} : parse(line, numbers[at]!)));
+    const encoded = await encode(parsed, reject);
 
-    if (rejected.size > 0 && !skipRejected) {
-      const at = lines.findIndex((_, each) => rejected.has(each));
-      const { error, message } = rejected.get(at)!;
-      throw new RejectedLine(error, `${input.nameOf(numbers[at]!)}: ${message}`);
+    const first = skipRejected ? -1 : outcomes.findIndex((outcome) => outcome !== undefined);
+    if (first >= 0) {
+      const { error, message } = outcomes[first]!.error!;
+      throw new RejectedLine(error, `${input.nameOf(numbers[first]!)}: ${message}`);
     }
 
-    const indexes = lines.map((_, at) => at).filter((at) => !rejected.has(at));
-    const known = new Array<ProduceOutcome | undefined>(lines.length);
-    for (const [at, error] of rejected) known[at] = { partition: -1, offset: -1, timestamp: -1, error };
-    return { messages: indexes.map((at) => Object.assign(encoded[at]!, schedule)), indexes, known };
+    const indexes = lines.map((_, at) => at).filter((at) => outcomes[at] === undefined);
+    const messages = indexes.map((at) => Object.assign(encoded[at]!, schedule));
+    await checkRetention?.(messages, (at) => numbers[indexes[at]!]!);
+    return { batch, messages, indexes, outcomes };
   };
 
-  const totals: Totals = { input, written: 0, skipped: 0, unconfirmed: 0, ids: [] };
+  const totals: Totals = { written: 0, skipped: 0, hasUnconfirmed: false, ids: [] };
+  const isDone = (outcome: ProduceOutcome | undefined): outcome is ProduceOutcome =>
+    outcome !== undefined &&
+    (outcome.error === null || (skipRejected && isSkippable(outcome.error) && !outcome.mayBeWritten));
+  /** Counts the lines, and prints their IDs or errors. After a second signal, some have no outcome yet. */
+  const account = ({ batch, outcomes }: Sending): void => {
+    progress.record(batch, (at) => isDone(outcomes[at]));
+    batch.numbers.forEach((number, at) => {
+      const outcome = outcomes[at];
+      if (outcome === undefined || outcome.mayBeWritten) totals.hasUnconfirmed = true;
+      if (!isDone(outcome)) return;
+
+      const { id, error } = outcome;
+      totals[error === null ? 'written' : 'skipped'] += 1;
+      if (error !== null) stderr.write(`samsa: skipped ${input.nameOf(number)}: ${error.error}: ${error.message}\n`);
+      else if (id !== undefined && output.isJson) totals.ids.push(id);
+      else if (id !== undefined) output.line(id);
+    });
+  };
+
   const signal = session.signal(() => {
-    if (inFlight !== undefined) abandon(session, inFlight, totals, progress);
+    if (inFlight !== undefined) account(inFlight);
     reportFailure(session, signal.reason, totals, progress, flags);
   });
   signal.addEventListener('abort', () => {
@@ -121,36 +142,23 @@ export async function produce(
     stderr.write('samsa: stopping once the current batch is acknowledged. Press Ctrl-C again to exit immediately.\n');
   });
 
-  const isDone = ({ error, mayBeWritten }: ProduceOutcome) =>
-    error === null || (skipRejected && isSkippable(error) && mayBeWritten !== true);
   try {
     for await (const batch of progress.remaining(input.batches(signal))) {
-      const { numbers } = batch;
-      const { messages, indexes, known } = await prepare(batch);
-      await checkRetention?.(
-        messages,
-        indexes.map((at) => numbers[at]!),
-      );
-
-      inFlight = { batch, indexes, written: known };
+      const sending = await prepare(batch);
+      const { messages, indexes, outcomes } = sending;
+      inFlight = sending;
       const sent = await producer.send(topic, messages).finally(() => {
         inFlight = undefined;
       });
-      sent.forEach((outcome, at) => {
-        known[indexes[at]!] = outcome;
-      });
+      for (const [at, outcome] of sent.entries()) outcomes[indexes[at]!] = outcome;
+      account(sending);
 
-      const outcomes = numbers.map((_, at) => known[at]!);
-      progress.record(batch, (at) => isDone(outcomes[at]!));
-      outcomes.forEach((outcome, at) => {
-        if (isDone(outcome)) {
-          reportLine(session, totals, outcome, numbers[at]!);
-        }
-      });
-      if (!outcomes.every(isDone)) {
-        totals.unconfirmed = outcomes.filter((outcome) => outcome.mayBeWritten).length;
-        throw batchFailure(outcomes, (at) => input.nameOf(numbers[at]!), isDone);
-      }
+      // An unknown outcome takes precedence, because the user must learn of the risk.
+      const failed = sent.find((outcome) => outcome.mayBeWritten) ?? sent.find((outcome) => !isDone(outcome));
+      if (failed === undefined) continue;
+      const cause = failed.error!;
+      const name = input.nameOf(batch.numbers[outcomes.indexOf(failed)]!);
+      throw new KafkaError(cause.error, `${name}: ${cause.message}`, { cause });
     }
   } catch (failure) {
     const cause = failure instanceof SyntaxError ? new UsageError(failure.message, { cause: failure }) : failure;
@@ -162,13 +170,13 @@ export async function produce(
   return ExitCode.OK;
 }
 
-/** The batch that is being sent. */
-interface InFlight {
+interface Sending {
   readonly batch: NumberedLines;
+  readonly messages: readonly Message[];
   /** For each message, the index of its line in the batch. */
   readonly indexes: readonly number[];
-  /** The outcomes of the acknowledged and skipped lines, by their index in the batch. */
-  readonly written: (ProduceOutcome | undefined)[];
+  /** The outcomes that are known, by the index of their line. */
+  readonly outcomes: (ProduceOutcome | undefined)[];
 }
 
 /** A line that this command rejects itself, because it is too long or does not fit the schema. */
@@ -184,82 +192,30 @@ function tooLong(maxBytes: number, topic: string): RejectedLine {
 }
 
 interface Totals {
-  readonly input: ProduceInput;
   written: number;
   skipped: number;
-  /** The number of messages whose outcome is unknown. */
-  unconfirmed: number;
+  /** Whether the outcome of a message is unknown. */
+  hasUnconfirmed: boolean;
   /** The IDs of delayed messages. */
   readonly ids: string[];
 }
 
-/** Counts a line that was written or skipped, and prints its ID or its error, if any. */
-function reportLine({ output, stderr }: Session, totals: Totals, { id, error }: ProduceOutcome, number: number): void {
-  if (error !== null) {
-    totals.skipped += 1;
-    stderr.write(`samsa: skipped ${totals.input.nameOf(number)}: ${error.error}: ${error.message}\n`);
-    return;
-  }
-
-  totals.written += 1;
-  if (id !== undefined && output.isJson) {
-    totals.ids.push(id);
-  } else if (id !== undefined) {
-    output.line(id);
-  }
-}
-
-/** Accounts for a batch without waiting for its remaining outcomes. */
-function abandon(session: Session, { batch, written }: InFlight, totals: Totals, progress: ImportProgress): void {
-  progress.record(batch, (at) => written[at] !== undefined);
-  batch.numbers.forEach((number, at) => {
-    const outcome = written[at];
-    if (outcome === undefined) {
-      totals.unconfirmed += 1;
-    } else {
-      reportLine(session, totals, outcome, number);
-    }
-  });
-}
-
 /** Prints why the import stopped, how far it got and how to resume it. Returns the exit code. */
 function reportFailure(
-  session: Session,
+  { stdin, stderr }: Session,
   failure: unknown,
   totals: Totals,
   progress: ImportProgress,
   flags: ProduceFlags,
 ): number {
   const { text, code } = explain(failure);
-  session.stderr.write(`samsa: ${text}\nThis run wrote ${count(totals.written, 'message')}.\n`);
-  if (totals.unconfirmed > 0 || mayBeWritten(failure)) {
-    session.stderr.write('Unacknowledged messages may have been written too, and another run would repeat them.\n');
+  stderr.write(`samsa: ${text}\nThis run wrote ${count(totals.written, 'message')}.\n`);
+  if (totals.hasUnconfirmed || mayBeWritten(failure)) {
+    stderr.write('Unacknowledged messages may have been written too, and another run would repeat them.\n');
   }
+
   // Typed input cannot be replayed, and `kafka-console-producer` lacks the flags.
-  if (session.stdin.isTTY !== true && flags.parseLine === undefined) {
-    adviseOnFailure(session, failure, progress, flags);
-  }
-  return code;
-}
-
-/** Names the first failed line. An unknown outcome takes precedence, because the user must learn of the risk. */
-function batchFailure(
-  outcomes: readonly ProduceOutcome[],
-  nameOf: (at: number) => string,
-  isDone: (outcome: ProduceOutcome) => boolean,
-): KafkaError {
-  const unknownAt = outcomes.findIndex((outcome) => outcome.mayBeWritten);
-  const at = unknownAt >= 0 ? unknownAt : outcomes.findIndex((outcome) => !isDone(outcome));
-  const cause = outcomes[at]!.error!;
-  return new KafkaError(cause.error, `${nameOf(at)}: ${cause.message}`, { cause });
-}
-
-function mayBeWritten(failure: unknown): boolean {
-  const name = failure instanceof KafkaError ? failure.error : undefined;
-  return name === 'UNKNOWN_SERVER_ERROR' || (isTransientFailure(failure) && name !== 'UNKNOWN_TOPIC_OR_PARTITION');
-}
-
-function adviseOnFailure({ stderr }: Session, failure: unknown, progress: ImportProgress, flags: ProduceFlags): void {
+  if (stdin.isTTY === true || flags.parseLine !== undefined) return code;
   if (progress.hasBegun) {
     const fix = isAbort(failure) ? '' : 'fix the cause and ';
     stderr.write(`To send the rest, ${fix}repeat the command on the same input with --resume "${progress.save()}"\n`);
@@ -269,6 +225,12 @@ function adviseOnFailure({ stderr }: Session, failure: unknown, progress: Import
       `To leave out the lines that the topic rejects, ${progress.hasBegun ? 'also ' : ''}add --skip-rejected\n`,
     );
   }
+  return code;
+}
+
+function mayBeWritten(failure: unknown): boolean {
+  const name = failure instanceof KafkaError ? failure.error : undefined;
+  return name === 'UNKNOWN_SERVER_ERROR' || (isTransientFailure(failure) && name !== 'UNKNOWN_TOPIC_OR_PARTITION');
 }
 
 /** Checks the flags that choose partitions, and returns the partitioner that the user has configured, if any. */
@@ -389,20 +351,13 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
   // It imports Ajv, which would slow down the start of every command.
   const { parseJsonLine } = await import('../../services/records/messages/json-lines.ts');
   const givenHeaders = headersOf(flags);
-  let needsNote = target.numPartitions > 1;
-  const originalPartition = originalPartitions({ stderr }, target);
+  const { numPartitions } = target;
+  let needsNote = numPartitions > 1;
+  let hasReportedOrigin = false;
   return (line, number) => {
     const where = `line ${number}`;
-    const {
-      topic,
-      partition: sourcePartition,
-      key,
-      value,
-      headers,
-      timestamp: sourceTimestamp,
-      keySchema,
-      valueSchema,
-    } = parseJsonLine(line, where);
+    const json = parseJsonLine(line, where);
+    const { topic, partition: sourcePartition, key, value, headers, keySchema, valueSchema } = json;
     if (keySchema && !hasSchema(flags, 'key')) throw lacksSchema(where, 'key', keySchema);
     if (valueSchema && !hasSchema(flags, 'value')) throw lacksSchema(where, 'value', valueSchema);
     if (samePartition && sourcePartition === undefined) {
@@ -410,7 +365,7 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
     }
 
     const partition = samePartition ? sourcePartition : flags.partition;
-    const timestamp = flags.newTimestamps === true ? undefined : sourceTimestamp;
+    const timestamp = flags.newTimestamps === true ? undefined : json.timestamp;
     const message = toMessage({ key, value, headers, timestamp, partition }, `${where}: `);
     const kept = message.headers.filter((header) => !givenHeaders.some((given) => given.key === header.key));
     message.headers = [...kept, ...givenHeaders];
@@ -420,7 +375,16 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
 
     // In a copy of the original topic, the headers are left over from an earlier redrive.
     if (topic !== target.topic && message.headers.some(isOriginHeader)) {
-      message.partition = originalPartition(message.headers, where);
+      const origin = originsOf(message.headers).find((each) => each.topic === target.topic)?.partition;
+      if (origin === undefined || origin < numPartitions) {
+        message.partition = origin;
+      } else if (!hasReportedOrigin) {
+        hasReportedOrigin = true;
+        stderr.write(
+          `samsa: the header of ${where} names partition ${origin}, but ${target.topic} has ${count(numPartitions, 'partition')}. ` +
+            'Such dead letters are partitioned by key, as in the Java client.\n',
+        );
+      }
     }
     if (needsNote && sourcePartition !== undefined && message.key !== null && message.partition === undefined) {
       needsNote = false;
@@ -430,29 +394,15 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
   };
 }
 
-/** Returns a function that finds the partition that a dead letter came from, if the target has that partition. */
-function originalPartitions({ stderr }: Pick<Session, 'stderr'>, { topic, numPartitions }: Target) {
-  let hasReported = false;
-  return (headers: Parameters<typeof originsOf>[0], where: string): number | undefined => {
-    const partition = originsOf(headers).find((origin) => origin.topic === topic)?.partition;
-    if (partition === undefined || partition < numPartitions) return partition;
-
-    if (!hasReported) {
-      hasReported = true;
-      stderr.write(
-        `samsa: the header of ${where} names partition ${partition}, but ${topic} has ${count(numPartitions, 'partition')}. ` +
-          'Such dead letters are partitioned by key, as in the Java client.\n',
-      );
-    }
-    return undefined;
-  };
-}
-
 /**
  * Creates the error for an input line that was decoded with a schema, when no `--schema` or `--key-schema` option was
  * given to encode it again. Sending the line unchanged would write JSON text instead of Avro or Protobuf.
  */
-function lacksSchema(where: string, part: string, { id, plain }: { id: number; plain?: boolean }): UsageError {
+function lacksSchema(
+  where: string,
+  part: string,
+  { id, plain }: { id: number; plain?: boolean | undefined },
+): UsageError {
   const name = part === 'key' ? 'key-schema' : 'schema';
   const flag = plain === true ? `--plain-${name} ${id > 0 ? id : 'FILE'}` : `--${name} ${id}`;
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;

@@ -7,12 +7,12 @@ import { roughly } from '../../common/config/units.ts';
 import { shellCommand } from '../../common/text/wording.ts';
 import { UsageError } from './arguments.ts';
 
-type Check = (messages: readonly Message[], lineNumbers: readonly number[]) => Promise<void>;
+type Check = (messages: readonly Message[], lineOf: (index: number) => number) => Promise<void>;
 
 /** Returns a function that throws `UsageError` for the first message that is older than the topic's retention. */
 export function retentionCheck(cluster: Cluster, topic: string): Check {
   let known: Promise<number | Error> | undefined;
-  return async (messages, lineNumbers) => {
+  return async (messages, lineOf) => {
     if (messages.every(({ timestamp }) => timestamp === undefined)) return;
 
     // A producer need not have the permission to describe configs.
@@ -25,7 +25,7 @@ export function retentionCheck(cluster: Cluster, topic: string): Check {
     );
     if (at < 0) return;
 
-    const old = `line ${lineNumbers[at]} is older than`;
+    const old = `line ${lineOf(at)} is older than`;
     const age = roughly(maxAgeMs, 'ms');
     const restamp = 'Add --new-timestamps to send the messages with the current time';
     if (typeof found !== 'number') {

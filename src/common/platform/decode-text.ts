@@ -2,6 +2,7 @@
  * The one place where a user's files, standard input and HTTP bodies become text. A byte order mark (BOM) names the
  * encoding, as in the WHATWG Encoding Standard. Without one, text is UTF-8: nothing is guessed.
  */
+import { isUtf8 } from 'node:buffer';
 import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
 const UTF_8_BOM_BYTES = 3;
@@ -17,6 +18,8 @@ export class EncodingError extends Error {
  * @param name what the error message calls the input, such as a path
  */
 export function decodeText(bytes: Buffer, name: string): string {
+  // Creating a decoder takes longer than decoding a short text, such as a line of JSON.
+  if (getBOMEncoding(bytes) === null && isUtf8(bytes)) return checkedText(bytes.toString(), name);
   return new InputDecoder(name).text(bytes, true);
 }
 

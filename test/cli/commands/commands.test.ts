@@ -137,7 +137,7 @@ describe('samsa produce and consume', () => {
     const { port } = await startTestBroker();
     const result = await cli(port, ['produce', 't', '--json'], { stdin: '{"value":"a"}\n{"value":{"id":1}}\n' });
     expect(result.code).toBe(2);
-    expect(result.stderr).toMatch(/^samsa: line 2: the message\/value must /);
+    expect(result.stderr).toMatch(/^samsa: line 2: value is an object, which is not valid/);
     expect((await cli(port, ['produce', 't', '--json', '-k', 'a'], { stdin: '{}' })).code).toBe(2);
     expect((await cli(port, ['consume', 't', '-e'])).stdout).toBe('');
   });

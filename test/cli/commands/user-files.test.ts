@@ -150,10 +150,10 @@ test.each([
   ['"headers":[{"key":"a","value":"1"}]', { headers: { a: '1' } }],
   ['"ts":1000,"timestamp":2000', 'has a ts and another timestamp'],
   ['"headers":["a","1","b"]', 'has a header without a value'],
-  ['"headers":"a=1"', 'headers must be'],
-  ['"headers":7', 'headers must be'],
-  ['"payload_error":"no schema"', 'unknown property payload_error'],
-  ['"value":"b"', 'unknown property payload'],
+  ['"headers":"a=1"', 'headers is "a=1", which is not valid'],
+  ['"headers":7', 'headers is 7, which is not valid'],
+  ['"payload_error":"no schema"', 'no property "payload_error"'],
+  ['"value":"b"', 'no property "payload"'],
 ])('%s beside a payload is used or refused', async (property, expected) => {
   const { samsa } = await start({ topics: [{ name: 't' }] });
   const { stderr } = await samsa('produce t --json --allow-expired', `{"payload":"a",${property}}`);
@@ -352,7 +352,7 @@ describe('CSV as other programs export it', () => {
       ['id;price\n1;1,250', 'price has a comma'],
       ['id,due\n1,2026-03-04 09:00:00', 'due must be a valid date'],
       ['id,at\n1,1772625600', 'at is a number of unknown unit'],
-      ['id,opens\n1,930', 'write it as hh:mm:ss'],
+      ['id,opens\n1,930', 'write a valid time of day'],
       ['id,at\n1,2026-03-04 12:00:00', 'at has no time zone: append one, such as Z, or set --time-zone'],
       ['id,at\n1,2026-10-25 02:30:00', 'occurs twice, because the clocks change: add +02:00 or +01:00', VIENNA],
       ['id,at\n1,2026-03-29 02:30:00', 'does not exist', VIENNA],

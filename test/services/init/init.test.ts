@@ -518,7 +518,7 @@ describe('recordsFile', () => {
 
   test.each([
     ['{"value":', 'line 3 is not JSON'],
-    ['{"vaule":"a"}', 'line 3 has the unknown property vaule'],
+    ['{"vaule":"a"}', 'line 3: the record has no property "vaule"; did you mean value?'],
     ['{"value":{"base64":"!"}}', 'line 3: value is not base64'],
     ['{"value":"{}","valueSchema":{"id":1}}', 'line 3 has a value that was decoded with a schema'],
   ])('rejects %s with its line number', async (bad, message) => {

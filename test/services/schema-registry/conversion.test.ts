@@ -109,3 +109,10 @@ test('in JSON, empty text is not null, and quoted bytes and decimals keep their 
   const schema = avro(record('N', { bytes: 'bytes', n: 'int' }));
   expect(stored(schema, '{"bytes":"0x68","n":"1"}')).toEqual({ bytes: '0x68', n: 1 });
 });
+
+test.each([
+  ['Avro', avro('int')],
+  ['Protobuf', proto('int32')],
+])('a repeated property is named in %s', (_, schema) => {
+  expect(() => stored(schema, '1,"a":2')).toThrow('the property a is repeated');
+});

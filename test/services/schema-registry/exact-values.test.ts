@@ -110,7 +110,7 @@ describe('Avro', () => {
     [millis, '"2023-02-01T00:00:00"', 'a valid timestamp'],
     ['string', '"\\ud800"', 'unpaired surrogate'],
     [{ type: 'map', values: 'int' }, '{"\\udc00":1}', 'unpaired surrogate'],
-    [{ type: 'map', values: 'int' }, '{"a":1,"a":2}', 'the property a is repeated'],
+    [{ type: 'map', values: 'int' }, '{"a":1,"a":2}', 'free of repeated properties'],
     [events, '{"id":"7"}', 'matches both Created and Deleted; specify its type'],
   ])('%j: %s is rejected', (schema, json, message) => {
     expect(() => encode(avro(schema), json)).toThrow(message);
@@ -355,7 +355,7 @@ describe('Protobuf', () => {
     ['string a = 1;', '{"a":12345678901234567890}', 'a must be a string'],
     ['string a = 1;', '{"a":"\\ud800"}', 'unpaired surrogate'],
     ['bytes a = 1;', '{"a":"AQ==AQ=="}', 'a must be base64'],
-    ['int32 a = 1;', '{"a":1,"a":2}', 'the property a is repeated'],
+    ['int32 a = 1;', '{"a":1,"a":2}', 'a cannot be set together with a'],
     ['int32 a_b = 1;', '{"a_b":1,"aB":2}', 'aB cannot be set together with a_b'],
     ['M a = 1;', '{"a":{"b":1}}', 'a.b is not a field of M'],
     ['oneof o { int32 a = 1; int32 b = 2; }', '{"a":1,"b":2}', 'b cannot be set together with a'],

@@ -29,8 +29,8 @@ export type JsonPath = readonly (string | number)[];
 /** Whether the value at a path is record data, which is kept as raw text. */
 export interface IsKept {
   (path: JsonPath): boolean;
-  /** If set, a document that does not match has no such path. */
-  readonly mark?: RegExp;
+  /** If it returns false, the document has no such path. */
+  mayBeIn?(json: string): boolean;
 }
 
 /** Whether valid JSON is nested more than `limit` levels deep. */

@@ -42,8 +42,8 @@ export function isJsonValue(path: JsonPath): boolean {
   if (path.at(-1) !== 'json') return false;
   return path.at(-2) === 'key' || path.at(-2) === 'value' || path.slice(0, -2).includes('headers');
 }
-// The letters of the name may be escaped.
-isJsonValue.mark = /"json"|\\u00[67]/;
+// The letters of the name may be escaped. Searching for plain text is three times as fast as the pattern.
+isJsonValue.mayBeIn = (text: string) => (text.includes('json"') || text.includes('u00')) && /"json"|\\u00[67]/.test(text);
 
 /**
  * Converts a key or value from its JSON representation to bytes. Throws INVALID_REQUEST for text that UTF-8 cannot
@@ -51,7 +51,7 @@ isJsonValue.mark = /"json"|\\u00[67]/;
  */
 export function toBytes(value: JsonValue | undefined, what: string): Buffer | null {
   if (value === undefined || value === null) return null;
-  if (typeof value === 'string') return textBytes(value, what);
+  if (typeof value === 'string') return Buffer.from(wellFormed(value, what));
   if ('json' in value) return Buffer.from(jsonText(value.json, what));
   const bytes = fromBase64(value.base64);
   if (bytes === null) throw new KafkaError('INVALID_REQUEST', `${what} is not base64`);
@@ -73,13 +73,9 @@ export function jsonText(value: unknown, what: string): string {
   return text;
 }
 
-function textBytes(text: string, what: string): Buffer {
-  if (!text.isWellFormed()) throw unpairedSurrogate(what);
-  return Buffer.from(text);
-}
-
-function unpairedSurrogate(what: string): KafkaError {
-  return new KafkaError('INVALID_REQUEST', `${what} contains an unpaired surrogate`);
+function wellFormed(text: string, what: string): string {
+  if (!text.isWellFormed()) throw new KafkaError('INVALID_REQUEST', `${what} contains an unpaired surrogate`);
+  return text;
 }
 
 /** Converts bytes to a JSON value, which must be serialized with `stringify`. */
@@ -114,8 +110,7 @@ export function shownJson(text: string): JsonText | string | undefined {
 export function toHeaders(headers: JsonHeaders | undefined, what: string): RecordHeader[] {
   if (headers === undefined) return [];
   return headerEntries(headers).map(([key, value]) => {
-    if (!key.isWellFormed()) throw unpairedSurrogate(`${what} ${JSON.stringify(key)}`);
-    return { key, value: toBytes(value, `${what}.${key}`) };
+    return { key: wellFormed(key, `a key of ${what}`), value: toBytes(value, `${what}.${key}`) };
   });
 }
 

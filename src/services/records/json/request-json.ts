@@ -64,7 +64,7 @@ function* parseSteps(text: string, isKept: IsKept | undefined): Steps<unknown> {
   }
   let parsed: unknown;
   if (text.length >= MIN_SCANNED_LENGTH) parsed = yield* parseWithinLimits(text, isKept);
-  else if (isKept === undefined || isKept.mark?.test(text) === false) parsed = JSON.parse(text);
+  else if (isKept === undefined || isKept.mayBeIn?.(text) === false) parsed = JSON.parse(text);
   else parsed = yield* parseKeepingText(text, isKept);
   if (hasLongValue) checkNames(parsed);
   return parsed;

@@ -3,8 +3,8 @@
  * converted if it can mean only one value of its field. Otherwise it is refused, here or by the encoder.
  */
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
-import { invalidValue, RegistryError } from '../errors.ts';
-import type { Output } from './bytes/output.ts';
+import { invalidValue } from '../errors.ts';
+import { type Output, ValueTooLargeError } from './bytes/output.ts';
 import type { Encode, ValueType } from './format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, looseNumber, parseValue, printJson } from './json-tree.ts';
 import { exactText } from './scalars.ts';
@@ -48,12 +48,13 @@ export class Converter {
       try {
         if (!this.#options.csv) return encode(json, start, end);
       } catch (failure) {
-        if (!(failure instanceof RegistryError)) throw failure;
+        if (failure instanceof ValueTooLargeError) throw failure;
         output.length = length;
       }
 
-      type ??= typeOf();
+      // This reports a fault of the text itself, which takes precedence over a mismatch.
       const given = parseValue(exactText(json.subarray(start, end)));
+      type ??= typeOf();
       const typed = this.#options.csv && given instanceof Map ? this.#row(given, type) : this.#value(given, type, '');
       const text = Buffer.from(printJson(typed));
       encode(text, 0, text.length);

@@ -17,11 +17,11 @@ const WITH_UNIT = /^(-?\d+(?:\.\d+)?)(s|ms|us|ns)$/;
 const UNITS = ['s', 'ms', 'us', 'ns'];
 const NANOS = 1_000_000_000n;
 const DAY_MS = 86_400_000;
-const FORMATS = {
-  date: 'YYYY-MM-DD',
-  time: 'hh:mm:ss',
-  timestamp: 'YYYY-MM-DD hh:mm:ss',
-  'local-timestamp': 'YYYY-MM-DD hh:mm:ss',
+const TIME_EXAMPLES = {
+  date: 'date, such as "2024-02-29"',
+  time: 'time of day, such as "12:00:00"',
+  timestamp: 'timestamp, such as "2024-02-29T12:00:00Z"',
+  'local-timestamp': 'timestamp without a time zone, such as "2024-02-29T12:00:00"',
 };
 
 export class TimeConverter {
@@ -41,7 +41,7 @@ export class TimeConverter {
   convert(value: string | JsonNumber, type: TimeType, path: string): string | JsonNumber {
     const text = typeof value === 'string' ? value : value.text;
     if (type.name !== 'time' && YEAR_LAST.test(text) && !NUMBER.test(text)) {
-      throw invalidValue(`${path} may start with the day or the month: write it as ${FORMATS[type.name]}`);
+      throw invalidValue(`${path} may start with the day or the month: write ${timeAdvice(type)}`);
     }
 
     const match = type.name === 'time' ? null : DATE_TIME.exec(text);
@@ -94,7 +94,7 @@ export function isPlausible(count: number, { name, digits }: TimeType): boolean 
 }
 
 /** Returns a count with its unit, such as `1500ms`, which needs no plausible size. */
-export function withUnit(count: number | bigint | string, { name, digits }: TimeType): string {
+export function withUnit(count: number | bigint, { name, digits }: TimeType): string {
   return count + (name === 'date' ? 'd' : UNITS[digits / 3]!);
 }
 
@@ -126,8 +126,13 @@ function isoTimeOf(text: string, type: TimeType, path: string): string {
   return date.toJSON()?.replace('000Z', `${String(fraction).padStart(9, '0')}Z`) ?? text;
 }
 
+/** Completes an error message that ends in "must be" or "write". */
+export function timeAdvice({ name, digits }: TimeType): string {
+  return `a valid ${TIME_EXAMPLES[name]}${name === 'date' ? '' : `, with at most ${digits} digits after the point`}`;
+}
+
 function unknownUnit(path: string, type: TimeType): Error {
-  const fix = `write it as ${FORMATS[type.name]}, or append its unit, as in "${withUnit(1500, type)}"`;
+  const fix = `append its unit, as in "${withUnit(1500, type)}", or write ${timeAdvice(type)}`;
   return invalidValue(`${path} is a number of unknown unit, such as a spreadsheet's serial number: ${fix}`);
 }
 

@@ -9,18 +9,9 @@ import type { Output } from '../bytes/output.ts';
 import { firstRepeat } from '../bytes/repeats.ts';
 import { checkDepth, type Encode } from '../format.ts';
 import { printJson } from '../json-tree.ts';
-import { exactInteger, type FloatKind, floatAdvice, isNonFinite, WELL_FORMED } from '../scalars.ts';
-import { isPlausible } from '../times.ts';
-import {
-  decimalOf,
-  holdsBigDecimal,
-  isInRange,
-  isUuidText,
-  mayBeRawDecimal,
-  timeAdvice,
-  timeOf,
-  UUID_ADVICE,
-} from './logical.ts';
+import { type FloatKind, floatAdvice, isNonFinite, WELL_FORMED } from '../scalars.ts';
+import { isPlausible, timeAdvice } from '../times.ts';
+import { decimalOf, holdsBigDecimal, isInRange, isUuidText, mayBeRawDecimal, timeOf, UUID_ADVICE } from './logical.ts';
 import type { Plan } from './plan.ts';
 
 const MAX_LISTED = 20;
@@ -36,7 +27,7 @@ interface Mismatch {
 }
 
 const NOT_NULL = mustBe('null');
-/** `indexing` replaces this with a message that names the property. */
+/** The `Converter` replaces this with a message that names the property. */
 const REPEATED = mustBe('free of repeated properties');
 
 /** The two signs that together show Avro's own JSON encoding: a branch name that no ambiguity needs, and quoted bytes. */
@@ -267,24 +258,15 @@ export class Encoder {
   #integer({ kind, time }: Plan, node: Node): Mismatch | null {
     const json = this.#json;
     const bits = kind === 'int' ? 32 : 64;
-    const given = json.kind(node);
-    let integer: number | bigint | undefined;
-    if (given === Kind.NUMBER) {
-      integer = json.safeInteger(node);
-      if (Number.isNaN(integer)) integer = exactInteger(json.text(node));
-    } else if (given === Kind.STRING) {
-      // A string is treated as an integer only if it has 16 to 19 digits, so that a shorter numeric string selects the
-      // string branch of a union.
-      const text = json.text(node);
-      if (/^-?[1-9]\d{15,18}$/.test(text)) integer = BigInt(text);
-    }
-    if (time !== undefined && integer === undefined) integer = timeOf(time, json.text(node));
-    else if (time !== undefined && !this.#isDefault && !isPlausible(Number(integer), time)) integer = undefined;
-    if (integer !== undefined && !isInRange(time, integer)) integer = undefined;
+    // Only a string of 16 to 19 digits counts here, so that a shorter one selects the string branch of a union.
+    const isNumeric = json.kind(node) === Kind.NUMBER || /^-?[1-9]\d{15,18}$/.test(json.text(node));
+    const integer = isNumeric ? json.integer(node, bits) : time && timeOf(time, json.text(node));
+    if (time === undefined) return integer === undefined ? mustBe(`a ${bits}-bit integer`) : this.#long(integer);
 
-    if (typeof integer === 'number' && (bits === 64 || integer === (integer | 0))) return this.#long(integer);
-    if (typeof integer === 'bigint' && BigInt.asIntN(bits, integer) === integer) return this.#long(integer);
-    return mustBe(time === undefined ? `a ${bits}-bit integer` : timeAdvice(time));
+    const hasUnit = !isNumeric || this.#isDefault || isPlausible(Number(integer), time);
+    return integer !== undefined && hasUnit && isInRange(time, integer)
+      ? this.#long(integer)
+      : mustBe(timeAdvice(time));
   }
 
   #float(kind: FloatKind, node: Node): Mismatch | null {

@@ -28,12 +28,6 @@ const TIME_TYPES: ReadonlyMap<string, TimeType> = new Map([
   ['long local-timestamp-micros', { name: 'local-timestamp', digits: 6 }],
   ['long local-timestamp-nanos', { name: 'local-timestamp', digits: 9 }],
 ]);
-const TIME_EXAMPLES = {
-  date: 'date, such as "2024-02-29"',
-  time: 'time of day, such as "12:00:00"',
-  timestamp: 'timestamp, such as "2024-02-29T12:00:00Z"',
-  'local-timestamp': 'timestamp without a time zone, such as "2024-02-29T12:00:00"',
-};
 
 export function timeTypeOf({ kind, json }: AvroType): TimeType | undefined {
   const name = json.get('logicalType');
@@ -64,8 +58,10 @@ export function holdsBigDecimal(bytes: Buffer): boolean {
 }
 
 /** Whether an integer is a value of the type. Only a time of day has fewer values than its underlying type. */
-export function isInRange(time: TimeType | undefined, value: number | bigint): boolean {
-  return time?.name !== 'time' || (value >= 0 && value < DAY_S * POWERS_OF_TEN[time.digits]!);
+export function isInRange({ name, digits }: TimeType, value: number | bigint): boolean {
+  if (name === 'time') return value >= 0 && value < DAY_S * POWERS_OF_TEN[digits]!;
+  const limit = name === 'date' ? 2 ** 31 : 2 ** 63;
+  return value >= -limit && value < limit;
 }
 
 /** Writes a date as an ISO 8601 string. Returns false for years outside 0 to 9999. */
@@ -108,14 +104,6 @@ export function timeOf(time: TimeType, text: string): number | bigint | undefine
   if (!Number.isInteger(fraction)) return undefined;
   const whole = instant.seconds * unit;
   return Math.abs(whole) < 2 ** 52 ? whole + fraction : BigInt(instant.seconds) * BigInt(unit) + BigInt(fraction);
-}
-
-/**
- * Describes the format that `timeOf` accepts for this type, as a phrase that completes an error message ending in "must
- * be".
- */
-export function timeAdvice({ name, digits }: TimeType): string {
-  return `a valid ${TIME_EXAMPLES[name]}${name === 'date' ? '' : `, with at most ${digits} digits after the point`}`;
 }
 
 /**

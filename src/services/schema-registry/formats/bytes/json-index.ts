@@ -5,9 +5,8 @@
 import { isUtf8 } from 'node:buffer';
 import { JsonScanner, Token } from '../../../../common/json/json-scanner.ts';
 import { invalidValue } from '../../errors.ts';
-import { MAX_DEPTH } from '../format.ts';
-import { parseValue } from '../json-tree.ts';
-import { exactFloat, exactText, type FloatKind, POWERS_OF_TEN, SAFE_DIGITS } from '../scalars.ts';
+import { type Encode, MAX_DEPTH } from '../format.ts';
+import { exactFloat, exactInteger, type FloatKind, POWERS_OF_TEN, SAFE_DIGITS } from '../scalars.ts';
 
 export const Kind = { NULL: 0, FALSE: 1, TRUE: 2, NUMBER: 3, STRING: 4, ARRAY: 5, OBJECT: 6 } as const;
 
@@ -100,7 +99,20 @@ export class JsonIndex {
     return all;
   }
 
-  /** Returns the value of a number or a string if it is a safe integer in plain digits, and otherwise NaN. */
+  /** Returns the value of a number or a string if it is an integer in the range of the type. */
+  integer(node: Node, bits: 32 | 64, isSigned = true): number | bigint | undefined {
+    if (this.kind(node) !== Kind.NUMBER && this.kind(node) !== Kind.STRING) return undefined;
+    const safe = this.safeInteger(node);
+    if (bits === 64 ? (isSigned ? !Number.isNaN(safe) : safe >= 0) : safe === (isSigned ? safe | 0 : safe >>> 0)) {
+      return safe;
+    }
+
+    const integer = exactInteger(this.text(node));
+    if (integer === undefined) return undefined;
+    return (isSigned ? BigInt.asIntN(bits, integer) : BigInt.asUintN(bits, integer)) === integer ? integer : undefined;
+  }
+
+  /** Returns NaN unless the value is a safe integer in plain digits. */
   safeInteger(scalar: Node): number {
     const { bytes } = this;
     const start = this.start(scalar);
@@ -186,20 +198,12 @@ export class JsonIndex {
   }
 }
 
-/**
- * Returns a function that indexes JSON text and passes it to `encode`, which must reject a repeated property. A fault of
- * the text itself is reported in preference to a mismatch, in the words of `parseValue`.
- */
-export function indexing(encode: (json: JsonIndex) => void): (bytes: Buffer, start: number, end: number) => void {
+/** Returns a function that indexes JSON text and passes it to `encode`, which must reject a repeated property. */
+export function indexing(encode: (json: JsonIndex) => void): Encode {
   const json = new JsonIndex();
   return (bytes, start, end) => {
-    try {
-      if (!json.read(bytes, start, end)) throw new SyntaxError('invalid JSON');
-      encode(json);
-    } catch (failure) {
-      parseValue(exactText(bytes.subarray(start, end)));
-      throw failure;
-    }
+    if (!json.read(bytes, start, end)) throw new SyntaxError('invalid JSON');
+    encode(json);
   };
 }
 

@@ -8,13 +8,12 @@ import { invalidValue } from '../../errors.ts';
 import { JsonIndex, Kind, type Node, ROOT } from '../bytes/json-index.ts';
 import type { Output } from '../bytes/output.ts';
 import { firstRepeat } from '../bytes/repeats.ts';
-import { exactInteger, type FloatKind, floatAdvice, WELL_FORMED } from '../scalars.ts';
-import { INTEGERS, MAX_MESSAGE_DEPTH, UNKNOWN_FIELDS, WireType } from './fields.ts';
+import { type FloatKind, floatAdvice, WELL_FORMED } from '../scalars.ts';
+import { MAX_MESSAGE_DEPTH, UNKNOWN_FIELDS, WireType } from './fields.ts';
 import {
   type EnumPlan,
   type FieldPlan,
   fieldOf,
-  type IntegerPlan,
   type MessagePlan,
   messagePlanOf,
   planOfUrl,
@@ -284,27 +283,13 @@ class Encoder {
 
   #integer({ type, plan, wireType }: Extract<ValuePlan, { kind: 'integer' }>, node: Node): void {
     const output = this.#output;
-    const integer = this.#integerOf(node, plan) ?? mustBe(`an integer of type ${type}`);
+    const integer = this.#json.integer(node, plan.bits, plan.isSigned) ?? mustBe(`an integer of type ${type}`);
     if (wireType === WireType.I32) {
       output.length = output.reserve(4).writeInt32LE(Number(integer) | 0, output.length);
     } else if (wireType === WireType.I64) {
       output.length = output.reserve(8).writeBigUInt64LE(BigInt.asUintN(64, BigInt(integer)), output.length);
     } else if (type === 'sint32' || type === 'sint64') output.zigzag(integer);
     else this.#varint(integer);
-  }
-
-  /** Protobuf's JSON mapping also allows numbers to be written as strings. */
-  #integerOf(node: Node, { bits, isSigned }: IntegerPlan): number | bigint | undefined {
-    const json = this.#json;
-    if (json.kind(node) !== Kind.NUMBER && json.kind(node) !== Kind.STRING) return undefined;
-    const safe = json.safeInteger(node);
-    if (bits === 64 ? (isSigned ? !Number.isNaN(safe) : safe >= 0) : safe === (isSigned ? safe | 0 : safe >>> 0)) {
-      return safe;
-    }
-
-    const integer = exactInteger(json.text(node));
-    if (integer === undefined) return undefined;
-    return (isSigned ? BigInt.asIntN(bits, integer) : BigInt.asUintN(bits, integer)) === integer ? integer : undefined;
   }
 
   #enum(plan: EnumPlan, node: Node): void {
@@ -315,7 +300,7 @@ class Encoder {
     const given = this.#json.kind(node);
     if (given === Kind.NULL) return isNullValue ? 0 : undefined;
     if (given === Kind.STRING) return numbers[names.indexOf(this.#json, node, 0)];
-    const number = this.#integerOf(node, INTEGERS.int32);
+    const number = this.#json.integer(node, 32);
     return number === undefined ? undefined : Number(number);
   }
 

@@ -14,7 +14,7 @@ export type ValuePlan = { readonly wireType: number } & (
   | { readonly kind: 'float' | 'double' | 'bool' | 'string' | 'bytes'; readonly type: string; readonly plan: undefined }
 );
 
-export type IntegerPlan = (typeof INTEGERS)[keyof typeof INTEGERS];
+type IntegerPlan = (typeof INTEGERS)[keyof typeof INTEGERS];
 
 export interface EnumPlan {
   readonly names: Names;
