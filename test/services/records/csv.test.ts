@@ -31,6 +31,7 @@ test.each([
   ['tabs', 'id\tname\tprice\n007\tZoë\t1,5\n8\t"a ""b""; c"\t'],
   ['CRLF', CLEAN.replaceAll('\n', '\r\n')],
   ['a title', `Orders\n\n${CLEAN}`],
+  ['a title in the second column', `,Orders\n${CLEAN}`],
   ['a title with quotes', `The "best" orders\n${CLEAN}`],
   ['a padded title with a comma', `Orders, March;;\n;;\n${SEMICOLONS}`],
   ["Excel's sep line", `sep=;\n${SEMICOLONS}`],
@@ -59,6 +60,7 @@ test('names every line with text that it skips by itself', async () => {
 
 test.each([
   ['a pandas Series', ',owner\nnorth,Ada\n', { index: 'north', owner: 'Ada' }],
+  ['a Series with an empty column', ',owner,\nnorth,Ada,\n', { index: 'north', owner: 'Ada' }],
   ['a pandas DataFrame', ',id,city\n0,7,Graz\n', { index: '0', id: '7', city: 'Graz' }],
   ['R', '"","id"\n"1",7\n', { index: '1', id: '7' }],
   ['a table that has the column index', ',index\n0,7\n', { level_0: '0', index: '7' }],

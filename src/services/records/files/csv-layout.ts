@@ -89,7 +89,9 @@ function candidateFor(sample: string, delimiter: string, givenLine: number | und
     skip_records_with_error: true,
     to: SAMPLE_ROWS,
   });
-  const at = rows.findIndex((cells) => !isTitle(cells));
+  // A title fills one cell. So does the header `,price`, which pandas writes, but that cell is in the last column.
+  const lastColumn = Math.max(1, ...rows.map((cells) => cells.findLastIndex(isFilled)));
+  const at = rows.findIndex((cells) => cells.filter(isFilled).length > 1 || isFilled(cells[lastColumn] ?? ''));
   if (at < 0 || (at > 0 && givenLine !== undefined)) return undefined;
 
   let headerLine = givenLine ?? 1;
@@ -112,9 +114,4 @@ function candidateFor(sample: string, delimiter: string, givenLine: number | und
     mayBeOneColumn: hasBareTitle && ';|'.includes(delimiter) && !rows.flat().some((cell) => NUMBER.test(cell)),
     fitting: Math.max(...[...byWidth.values()].map((same) => same.length)),
   };
-}
-
-/** A title fills at most one cell. So does the header `,price`, which pandas writes for an index and one column. */
-function isTitle(cells: readonly string[]): boolean {
-  return cells.filter(isFilled).length <= 1 && !(cells.length > 1 && isFilled(cells.at(-1)!));
 }

@@ -43,7 +43,8 @@ export function isJsonValue(path: JsonPath): boolean {
   return path.at(-2) === 'key' || path.at(-2) === 'value' || path.slice(0, -2).includes('headers');
 }
 // The letters of the name may be escaped. Searching for plain text is three times as fast as the pattern.
-isJsonValue.mayBeIn = (text: string) => (text.includes('json"') || text.includes('u00')) && /"json"|\\u00[67]/.test(text);
+isJsonValue.mayBeIn = (text: string) =>
+  (text.includes('json"') || text.includes('u00')) && /"json"|\\u00[67]/.test(text);
 
 /**
  * Converts a key or value from its JSON representation to bytes. Throws INVALID_REQUEST for text that UTF-8 cannot

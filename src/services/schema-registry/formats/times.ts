@@ -132,7 +132,8 @@ export function timeAdvice({ name, digits }: TimeType): string {
 }
 
 function unknownUnit(path: string, type: TimeType): Error {
-  const fix = `append its unit, as in "${withUnit(1500, type)}", or write ${timeAdvice(type)}`;
+  const orUnit = type.name.endsWith('timestamp') ? `. To an epoch time, append its unit: ${UNITS.join(', ')}` : '';
+  const fix = `write ${timeAdvice(type)}${orUnit}`;
   return invalidValue(`${path} is a number of unknown unit, such as a spreadsheet's serial number: ${fix}`);
 }
 
