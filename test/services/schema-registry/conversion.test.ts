@@ -116,3 +116,10 @@ test.each([
 ])('a repeated property is named in %s', (_, schema) => {
   expect(() => stored(schema, '1,"a":2')).toThrow('the property a is repeated');
 });
+
+test.each([
+  ['Avro', avro({ type: 'map', values: 'boolean' })],
+  ['Protobuf', proto('map<string, bool>')],
+])('the values of a map of %s are converted', (_, schema) => {
+  expect(stored(schema, '{"k":"yes"}')).toEqual({ k: true });
+});
