@@ -192,6 +192,7 @@ test('what consume prints loads again as the same bytes', async () => {
     ['bare', '', ' --schema times'],
     ['raw', ' --json', ' --json'],
     ['decoded', ' --json --decode', ' --json --schema times'],
+    ['objects', ' --json --decode --values decoded', ' --json --schema times'],
   ]) {
     const { stdout } = await samsa(`consume t -e${output}`);
     expect((await samsa(`produce ${topic}${input}`, stdout)).stderr).toBe('');
