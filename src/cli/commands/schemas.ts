@@ -62,7 +62,10 @@ export function registryOf(cluster: Cluster, topic = SCHEMAS_TOPIC): LazyRegistr
 export async function decoderOf(cluster: Cluster, topics: readonly string[], flags: SchemaFlags): Promise<RecordCodec> {
   const options = { task: TASK_OPTIONS, timeoutMs: cluster.config.apiTimeoutMs, plain: await choicesOf(flags) };
   const codec = registryOf(cluster, flags.schemasTopic).codec(cluster, options);
-  await codec.checkPlain(topics);
+  for (const topic of topics) {
+    // Encoding no messages checks the schemas, their message types and their framings.
+    await (await codec.encoder(topic, options.plain ?? {})).encode([], { maxBytes: 0, where: () => '' });
+  }
   return codec;
 }
 

@@ -9,7 +9,7 @@ import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
-import { messageOf, RegistryError } from '../schema-registry/errors.ts';
+import { RegistryError } from '../schema-registry/errors.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
 import { savedChoice } from '../schema-registry/saved-choice.ts';
 import { RegistryState, withoutAlias } from '../schema-registry/store/state.ts';
@@ -88,7 +88,7 @@ interface CodecOptions {
 type Automatic = { readonly auto?: boolean | undefined };
 export type WantedSchemas = { readonly [Name in keyof Choices]?: (Choice & Automatic) | undefined };
 
-export interface Encoder {
+interface Encoder {
   /** The schemas that are used, as choices that select the same ones even after new versions. */
   readonly schemas: ReturnType<SchemaValues['used']>;
   /** See `SchemaValues.encodeAll`. */
@@ -115,19 +115,11 @@ export class RecordCodec {
     if ((keySchema ?? valueSchema) === undefined) return { schemas: {}, encode: async (messages) => messages };
 
     const choices = { keySchema, valueSchema };
-    const values = await this.#values(state);
+    const values = (await this.#loadValues())(state);
     return {
       schemas: values.used(choices, topic),
       encode: (messages, options) => values.encodeAll(messages, choices, { ...options, topic }),
     };
-  }
-
-  /** Rejects with a `RegistryError` unless the schemas of the option `plain`, and their message types, exist. */
-  async checkPlain(topics: readonly string[]): Promise<void> {
-    const { plain } = this.#options;
-    if (plain === undefined) return;
-    const values = await this.#values(await this.#stateFor(plain));
-    for (const topic of topics) await values.checkPlain(plain, topic);
   }
 
   /** Whether a plain schema is saved for the topic's keys or values. Undefined if the registry cannot be read. */
@@ -158,35 +150,38 @@ export class RecordCodec {
   ): AsyncGenerator<readonly DecodedMessage[]> {
     if (!(await this.mayDecode(messages))) return yield messages;
 
-    const { SchemaValues } = await import('../schema-registry/load.ts');
-    const suffices = (stale: RegistryState) => SchemaValues.hasSchemasOf(stale, messages);
-    const state = await this.#read(suffices, this.#options.timeoutMs).catch(asUnavailable);
-    if (!(state instanceof Error)) return yield* (await this.#values(state)).decodeAll(messages, options);
+    const valuesOf = await this.#loadValues();
+    const isPlain = (await Promise.all(this.#hasPlainSchema.values())).includes(true);
+    const needs = (message: ConsumedMessage) => this.#needOf(message, isPlain);
+    const timeoutMs = messages.some(needs) ? this.#options.timeoutMs : LOOKUP_TIMEOUT_MS;
+    const state = await this.#read((stale) => valuesOf(stale).hasSchemasOf(messages), timeoutMs).catch(asUnavailable);
+    if (!(state instanceof Error)) return yield* valuesOf(state).decodeAll(messages, options);
+
+    const decodeError = `the schemas cannot be read: ${state.message}`;
+    const isFatal = (message: ConsumedMessage) =>
+      isTransientFailure(state) ? needs(message) : needs(message) === 'certain' && !this.#options.toleratesDenial;
+    const first = messages.find(isFatal);
+    if (first !== undefined) {
+      const error = state instanceof KafkaError ? state.error : 'BROKER_NOT_AVAILABLE';
+      throw new UnreadableSchemas(error, `${nameOf(first)} cannot be decoded, because ${decodeError}`, {
+        cause: state,
+      });
+    }
 
     // Schemas from files can still be used.
-    const reported = await this.#withoutRegistry(messages, state);
-    yield* (await this.#values(new RegistryState())).decodeAll(reported, options);
+    const reported = messages.map((each) => (needs(each) ? changed(each, { decodeError }) : each));
+    yield* valuesOf(new RegistryState()).decodeAll(reported, options);
   }
 
-  /** Reports the failure of the registry in the messages that need it, or rejects if it must not be tolerated. */
-  async #withoutRegistry(messages: readonly ConsumedMessage[], cause: Error): Promise<DecodedMessage[]> {
-    const { plain = {}, toleratesDenial = false } = this.#options;
-    const parts = PARTS.filter((part) => !isFromFiles(plain[`${part}Schema`]));
-    const decodeError = `the schemas cannot be read: ${messageOf(cause)}`;
-
-    const reported: DecodedMessage[] = [];
-    for (const message of messages) {
-      const isCertain =
-        parts.some((part) => plain[`${part}Schema`] !== undefined || hasSchemaId(message, part)) ||
-        (parts.includes('value') && (await this.#hasPlainSchema.get(message.topic)) === true);
-      const isAffected = isCertain || (parts.includes('value') && needsPlainSchema(message));
-      if (isTransientFailure(cause) ? isAffected : isCertain && !toleratesDenial) {
-        const error = cause instanceof KafkaError ? cause.error : 'BROKER_NOT_AVAILABLE';
-        throw new UnreadableSchemas(error, `${nameOf(message)} cannot be decoded, because ${decodeError}`, { cause });
-      }
-      reported.push(isAffected ? changed(message, { decodeError }) : message);
-    }
-    return reported;
+  /**
+   * Whether a message needs the registry. A binary value possibly does, because its topic may have a plain schema.
+   * @param isPlain whether a plain schema is known to be saved
+   */
+  #needOf(message: ConsumedMessage, isPlain: boolean): 'certain' | 'possible' | undefined {
+    const { keySchema, valueSchema } = this.#options.plain ?? {};
+    if (keySchema ? !isFromFiles(keySchema) : hasSchemaId(message, 'key')) return 'certain';
+    if (valueSchema ? !isFromFiles(valueSchema) : isPlain || hasSchemaId(message, 'value')) return 'certain';
+    return valueSchema === undefined && needsPlainSchema(message) ? 'possible' : undefined;
   }
 
   /** Files need no registry, and no permission to read it. */
@@ -201,9 +196,10 @@ export class RecordCodec {
     return this.#registry.store.read(this.#cluster, suffices, timeoutMs);
   }
 
-  async #values(state: RegistryState): Promise<SchemaValues> {
+  async #loadValues(): Promise<(state: RegistryState) => SchemaValues> {
     const { SchemaValues } = await import('../schema-registry/load.ts');
-    return new SchemaValues(await this.#registry.load(), this.#options.task, state, this.#options.plain);
+    const registry = await this.#registry.load();
+    return (state) => new SchemaValues(registry, this.#options.task, state, this.#options.plain);
   }
 }
 
@@ -217,8 +213,8 @@ function resolved(wanted: WantedSchemas['keySchema'], state: RegistryState, topi
   return exists && { subject, ...wanted };
 }
 
-function isFromFiles(choice: Choice | undefined): boolean {
-  return choice !== undefined && 'files' in choice;
+function isFromFiles(choice: Choice): boolean {
+  return 'files' in choice;
 }
 
 /** Returns a failure which means that the registry cannot be read, now or by this user, and throws any other. */

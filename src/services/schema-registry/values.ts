@@ -20,14 +20,7 @@ import type { SchemaFiles } from './schema-files.ts';
 import type { SchemaVersion } from './store/records.ts';
 import { type RegistryState, withoutAlias } from './store/state.ts';
 import { qualified } from './subjects.ts';
-import {
-  type DecodedValues,
-  decodeValues,
-  type EncodeFailure,
-  encodeValues,
-  plainMessageType,
-  type SchemaSource,
-} from './tasks.ts';
+import { type DecodedValues, decodeValues, type EncodeFailure, encodeValues, type SchemaSource } from './tasks.ts';
 import {
   changed,
   type DecodedMessage,
@@ -114,9 +107,9 @@ export class SchemaValues {
   readonly #timeBudget: TimeBudget;
   readonly #parser: SchemaParser;
   readonly #state: RegistryState;
-  readonly #schemaOf: ReturnType<typeof schemaFinder>;
   readonly #plain: Choices;
-  readonly #byVersion = new Map<SchemaVersion, Chosen>();
+  readonly #byMark = new Map<string, Chosen | null>();
+  readonly #last = new Map<MessagePart, { id: SchemaMark['id']; topic: string; schema: Chosen | undefined }>();
   readonly #plainByTopic = new Map<string, Record<MessagePart, Chosen | undefined>>();
 
   /** @param plain plain schemas to decode with, instead of those that are saved for the topics */
@@ -126,14 +119,12 @@ export class SchemaValues {
     this.#timeBudget = registry.timeBudget;
     this.#parser = registry.parser(options);
     this.#state = state;
-    this.#schemaOf = schemaFinder(state);
   }
 
-  /** Whether the state has the schema of every ID in the messages. */
-  static hasSchemasOf(state: RegistryState, messages: readonly ConsumedMessage[]): boolean {
-    const schemaOf = schemaFinder(state);
+  /** Whether the schema of every ID in the messages is known. */
+  hasSchemasOf(messages: readonly ConsumedMessage[]): boolean {
     const isKnown = (message: ConsumedMessage, part: MessagePart): boolean =>
-      !hasSchemaId(message, part) || schemaOf(schemaMark(message, part)!, message.topic, part) !== undefined;
+      !hasSchemaId(message, part) || this.#markedSchema(schemaMark(message, part)!, message.topic, part) !== undefined;
     return messages.every((each) => isKnown(each, 'key') && isKnown(each, 'value'));
   }
 
@@ -199,8 +190,10 @@ export class SchemaValues {
         const schema = own === undefined ? plain : this.#markedSchema(own, message.topic, part);
         if (schema === undefined) {
           if (own !== undefined && (plain !== undefined || hasSchemaId(message, part))) {
-            const id = typeof own.id === 'number' ? own.id : formatGuid(own.id);
-            message = undecoded(message, `the ${part} has the schema ID ${id}, which is not in the registry`);
+            message = undecoded(
+              message,
+              `the ${part} has the schema ID ${shownId(own.id)}, which is not in the registry`,
+            );
           }
           continue;
         }
@@ -221,10 +214,27 @@ export class SchemaValues {
     return { messages, groups };
   }
 
-  #markedSchema(mark: SchemaMark, topic: string, part: MessagePart): Chosen | undefined {
-    const schema = this.#schemaOf(mark, topic, part);
-    if (schema === undefined) return undefined;
-    return this.#byVersion.get(schema) ?? getOrInsert(this.#byVersion, schema, () => this.#chosen(schema, false));
+  /**
+   * Finds the schema of an ID or GUID, preferring a version of the topic's own subject. Any number of versions can share
+   * one, so each is looked up only once.
+   */
+  #markedSchema({ id }: SchemaMark, topic: string, part: MessagePart): Chosen | undefined {
+    // Nearly every message has the schema of the one before it.
+    const last = this.#last.get(part);
+    if (last?.id === id && last.topic === topic) return last.schema;
+
+    const state = this.#state;
+    const subject = `${topic}-${part}`;
+    const find = (): Chosen | null => {
+      const versions = typeof id === 'number' ? state.withIdAndName(id, subject) : state.withGuid(formatGuid(id));
+      const own = versions.find((each) => each.subject === subject);
+      const found = own ?? (typeof id === 'number' ? versionsWithId(state, id, subject) : versions)[0];
+      return found === undefined ? null : this.#chosen(found, false);
+    };
+
+    const schema = getOrInsert(this.#byMark, `${shownId(id)} ${subject}`, find) ?? undefined;
+    this.#last.set(part, { id, topic, schema });
+    return schema;
   }
 
   #plainSchemasOf(topic: string): Record<MessagePart, Chosen | undefined> {
@@ -246,16 +256,6 @@ export class SchemaValues {
     });
     this.#plainByTopic.set(topic, { key, value });
     return { key, value };
-  }
-
-  /** Rejects with a `RegistryError` unless the plain schemas and their message types exist. */
-  async checkPlain(choices: Choices, topic: string): Promise<void> {
-    for (const part of PARTS) {
-      const choice = choices[`${part}Schema`];
-      if (choice === undefined) continue;
-      const { source, message, framing } = this.#choose(choice, topic, part);
-      await this.#parser.run(plainMessageType, { source: source(), message, framing });
-    }
   }
 
   /** Replaces the messages of a group. If the budget runs out, it removes the messages from the first one left over. */
@@ -487,41 +487,8 @@ function encodeError(name: string, schema: Chosen, { kind, why }: EncodeFailure,
   return new KafkaError('INVALID_REQUEST', `${name} ${what}: ${why}`);
 }
 
-/**
- * Returns a function that finds the schema of a key or value, preferring a version of the topic's own subject. Any
- * number of versions can share an ID or GUID, so it examines each such group only once.
- */
-function schemaFinder(state: RegistryState) {
-  const byId = new Map<string, SchemaVersion | null>();
-  const byGuid = new Map<string, { first: SchemaVersion | undefined; bySubject: Map<string, SchemaVersion> }>();
-  const withId = (id: number, subject: string) =>
-    getOrInsert(
-      byId,
-      `${id} ${subject}`,
-      () =>
-        state.withIdAndName(id, subject).find((each) => each.subject === subject) ??
-        versionsWithId(state, id, subject)[0] ??
-        null,
-    );
-  const withGuid = (guid: string, subject: string) => {
-    const { first, bySubject } = getOrInsert(byGuid, guid, () => {
-      const all = state.withGuid(guid);
-      return { first: all[0], bySubject: new Map(all.toReversed().map((each) => [each.subject, each])) };
-    });
-    return bySubject.get(subject) ?? first;
-  };
-  const find = (id: SchemaMark['id'], subject: string) =>
-    (typeof id === 'number' ? withId(id, subject) : withGuid(formatGuid(id), subject)) ?? undefined;
-
-  // Nearly every message has the schema of the one before it.
-  const last = new Map<MessagePart, { id: SchemaMark['id']; topic: string; schema: SchemaVersion | undefined }>();
-  return ({ id }: SchemaMark, topic: string, part: MessagePart): SchemaVersion | undefined => {
-    const known = last.get(part);
-    if (known?.id === id && known.topic === topic) return known.schema;
-    const schema = find(id, `${topic}-${part}`);
-    last.set(part, { id, topic, schema });
-    return schema;
-  };
+function shownId(id: SchemaMark['id']): number | string {
+  return typeof id === 'number' ? id : formatGuid(id);
 }
 
 function textBytes({ key, keySchema, keyAsDeclared, value, valueSchema, valueAsDeclared }: DecodedMessage): number {

@@ -137,17 +137,11 @@ const usedSchema = {
   required: ['id', 'type', 'subject', 'version'],
 } as const;
 
-export const producePreview = {
-  type: 'object',
-  properties: {
-    keySchema: usedSchema,
-    valueSchema: usedSchema,
-    partition: {
-      ...partition,
-      description: 'Absent if any partition may be chosen, or the key does not fit its schema',
-    },
-  },
-} as const;
+export const producePreview = closedObject([], {
+  keySchema: usedSchema,
+  valueSchema: usedSchema,
+  partition: { ...partition, description: 'Absent if any partition may be chosen, or the key does not fit its schema' },
+});
 
 export const scheduleId = {
   type: 'string',
