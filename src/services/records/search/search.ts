@@ -90,7 +90,7 @@ export class Search {
 
   /** Returns the likely mistakes that the results show. `searched` also counts what `needsBatches` has ruled out. */
   hints(searched = this.searched): string[] {
-    return this.#hints.list({ searched, found: this.#found });
+    return this.#hints.list({ searched: searched - this.undecoded.count, found: this.#found });
   }
 
   /** Runs one task, for as many messages from index `from` as it can take. */
