@@ -129,12 +129,12 @@ async function linked(main: SchemaFile, find: (name: string) => Promise<SchemaFi
     const advice = missing.length === 0 ? '' : `. The import ${missing[0]} was not found: ${importAdvice}`;
     const schema = inFile(name, () => parseProtobuf({ text, references, isNew: false }), advice);
     const found = imports.filter((each) => references.some((reference) => reference.name === each));
-    files.push({ name, text: schema.text, imports: found });
+    files.push({ name, text: schema.stored(false).text, imports: found });
     return { schema, references };
   };
 
   const { schema, references } = await add(main);
-  const source = { type: 'PROTOBUF', text: schema.text, references };
+  const source = { type: 'PROTOBUF', text: files.at(-1)!.text, references };
   return { files, source, schema };
 }
 

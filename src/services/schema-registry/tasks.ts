@@ -80,8 +80,7 @@ export const prepareSchema = task('prepare', ({ source, normalize, isNew, previo
     }
   };
   const schema = isNew ? parse(source, { isNew, tolerated }) : parsed(source, cache);
-  const { text, identity } = normalize ? schema.normalized() : schema;
-  const verbatim = schema.verbatim?.(normalize) ?? text;
+  const { text, identity, verbatim = text } = schema.stored(normalize);
   return {
     text: printed(text),
     identity: digest(identity),
@@ -92,7 +91,7 @@ export const prepareSchema = task('prepare', ({ source, normalize, isNew, previo
 export const identifySchema = task('identify', (input: { source: SchemaSource; kind: IdentityKind }, cache) => {
   const schema = parsed(input.source, cache);
   if (input.kind === 'resolved' && schema.resolved) return digest(schema.resolved(true));
-  return digest((input.kind === 'plain' ? schema : schema.normalized()).identity);
+  return digest(schema.stored(input.kind !== 'plain').identity);
 });
 
 /** Prints a schema in the requested format. Returns undefined if the schema type does not support that format. */
@@ -333,7 +332,7 @@ function parsed(source: SchemaSource, cache: TaskCache): ParsedSchema {
   return cache.get(
     key,
     () => parse(source, { isNew: false }),
-    ({ text, identity }) => BYTES_PER_CHARACTER * key.length + 2 * (text.length + identity.length),
+    () => BYTES_PER_CHARACTER * key.length,
   );
 }
 

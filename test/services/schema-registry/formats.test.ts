@@ -158,7 +158,7 @@ describe('Avro values', () => {
   test('default values keep their full precision and are used for missing fields', () => {
     const text = '{"type":"record","name":"R","fields":[{"name":"a","type":"long","default":9223372036854775807}]}';
     const schema = parser(parseAvro, String)(text);
-    expect([schema.text, encode(schema, '{}').toString('hex')]).toEqual([text, 'feffffffffffffffff01']);
+    expect([schema.stored(false).text, encode(schema, '{}').toString('hex')]).toEqual([text, 'feffffffffffffffff01']);
   });
 
   test.each([
@@ -184,8 +184,8 @@ describe('Protobuf', () => {
 
   test('a serialized descriptor and its .proto text count as the same schema', () => {
     const schema = proto(text);
-    expect(parser(parseProtobuf, String)(schema.serialized?.()).identity).toBe(schema.identity);
-    expect(proto(text.replace('com.shop', 'org.shop')).identity).not.toBe(schema.identity);
+    expect(parser(parseProtobuf, String)(schema.serialized?.()).stored(false).identity).toBe(schema.stored(false).identity);
+    expect(proto(text.replace('com.shop', 'org.shop')).stored(false).identity).not.toBe(schema.stored(false).identity);
   });
 
   test.each([
@@ -207,7 +207,7 @@ describe('Protobuf', () => {
     'syntax = "proto3"; message M { reserved "old"; } enum E { reserved "GONE"; A = 0; }',
   ])('the descriptor and the text of %s count as the same schema', (file) => {
     const parse = parser(parseProtobuf, String);
-    expect(parse(parse(file).serialized?.()).identity).toBe(parse(file).identity);
+    expect(parse(parse(file).serialized?.()).stored(false).identity).toBe(parse(file).stored(false).identity);
     expect(encode(parse(file), '{}')).toEqual(Buffer.alloc(1));
   });
 

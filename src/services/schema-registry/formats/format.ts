@@ -64,18 +64,18 @@ export interface ValueType {
   child(name: string): ValueType;
 }
 
-export interface ParsedSchema {
-  /** The schema text as it is stored in the registry. */
+export interface StoredForm {
+  /** The schema text as the registry stores it. */
   readonly text: string;
   /** A key for comparing schemas. Two schemas that differ only in formatting have the same key. */
   readonly identity: string;
-  /**
-   * Returns the normalized schema text, which is stored if `normalize` is set, and a comparison key that ignores both
-   * formatting and insignificant differences in order.
-   */
-  normalized(): { readonly text: string; readonly identity: string };
-  /** Avro only: like `text` or the normalized text, but with numbers spelled as in the source, such as `0.00`. */
-  verbatim?(isNormalized: boolean): string;
+  /** Avro only: like `text`, but with numbers spelled as in the source, such as `0.00`. */
+  readonly verbatim?: string;
+}
+
+export interface ParsedSchema {
+  /** @param isNormalized whether to also remove insignificant differences in order */
+  stored(isNormalized: boolean): StoredForm;
   /** Returns the names of the fields of the top-level Avro record, JSON object or Protobuf messages. */
   fieldNames(): readonly string[];
   /** @param message the Protobuf message type; default: the first in the schema */

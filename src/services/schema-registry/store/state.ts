@@ -29,12 +29,10 @@ export class RegistryState {
    */
   readonly configs = new Map<string, JsonObject>();
   readonly modes = new Map<string, string>();
-  /** The names of all contexts except the default context. */
-  readonly contexts = new Set<string>();
+  /** The names of all contexts except the default context, each with a number that increases in order of creation. */
+  readonly contexts = new Map<string, number>();
   /** The highest schema ID in each context. */
   readonly highestIds = new Map<string, number>();
-  /** Numbers that increase in the order of `contexts`. */
-  readonly #contextRanks = new Map<string, number>();
   readonly #subjects = new Map<string, Subject>();
   #subjectList: readonly string[] | undefined;
   #contextList: readonly string[] | undefined;
@@ -78,7 +76,7 @@ export class RegistryState {
 
   /** Returns the default context and the members of `contexts`. */
   allContexts(): readonly string[] {
-    this.#contextList ??= [DEFAULT_CONTEXT, ...this.contexts];
+    this.#contextList ??= [DEFAULT_CONTEXT, ...this.contexts.keys()];
     return this.#contextList;
   }
 
@@ -124,7 +122,7 @@ export class RegistryState {
 
   /** Returns the members of `contexts` that have one of the subjects, oldest first. */
   contextsOf(subjects: readonly string[]): string[] {
-    const ranks = this.#contextRanks;
+    const ranks = this.contexts;
     const listed = [...new Set(subjects.map(contextOf))].filter((each) => ranks.has(each));
     return listed.sort((a, b) => ranks.get(a)! - ranks.get(b)!);
   }
@@ -227,9 +225,7 @@ export class RegistryState {
         if (typeof key.context !== 'string') return undefined;
         this.#contextList = undefined;
         if (value === null) this.contexts.delete(key.context);
-        else if (key.context !== DEFAULT_CONTEXT) this.contexts.add(key.context);
-        if (!this.contexts.has(key.context)) this.#contextRanks.delete(key.context);
-        else getOrInsert(this.#contextRanks, key.context, () => this.#appliedRecords);
+        else if (key.context !== DEFAULT_CONTEXT) getOrInsert(this.contexts, key.context, () => this.#appliedRecords);
         return { ours: contextKey(key.context) };
 
       case 'DELETE_SUBJECT':

@@ -1,4 +1,5 @@
 /** Helpers for the topic in which the registry stores schemas. The topic is compacted and has a single partition. */
+import { AclOperation } from '../../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA } from '../../../../protocol/schema/03-metadata.ts';
@@ -8,8 +9,6 @@ import { throwIfFailed } from '../../../client/errors.ts';
 import { waitAtMost } from '../../../common/async/sleep.ts';
 import { RegistryError } from '../errors.ts';
 
-/** The READ bit in a topic's authorized operations. */
-const MAY_READ = 1 << 3;
 /** How long the first registration waits for the topic metadata to reach all brokers. */
 const PROPAGATION_TIMEOUT_MS = 2000;
 
@@ -23,7 +22,7 @@ export async function topicIdOf(cluster: Cluster, name: string): Promise<string 
   const isMissing = topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   const isForbidden = topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
   if (!isMissing && !isForbidden) throwIfFailed(topic, `topic ${name}`);
-  if (isForbidden || (topic.topicAuthorizedOperations & MAY_READ) === 0) {
+  if (isForbidden || (topic.topicAuthorizedOperations & (1 << AclOperation.READ)) === 0) {
     throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', `schema access requires permission to read the topic ${name}`);
   }
   if (isMissing) return null;

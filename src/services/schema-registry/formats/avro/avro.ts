@@ -2,7 +2,7 @@ import { javaDouble } from '../../../../common/config/value.ts';
 import { invalidSchema } from '../../errors.ts';
 import type { PlainUse } from '../../wire.ts';
 import type { Output } from '../bytes/output.ts';
-import type { Decode, Encode, Frame, Incompatibility, ParsedSchema, Source, ValueType } from '../format.ts';
+import type { Decode, Encode, Frame, Incompatibility, ParsedSchema, Source, StoredForm, ValueType } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { avroProblems } from './compatibility.ts';
 import { avroDecoder } from './decode.ts';
@@ -20,11 +20,7 @@ export function parseAvro({ text, references, isNew, tolerated }: Source): Parse
   }
   const referenced = [...reader.named.values()];
   const type = reader.read(parseJson(text));
-  const schema = new AvroSchema(type, [...reader.named.values()].slice(referenced.length), {
-    text: canonical(type, referenced, false),
-    identity: canonical(type, referenced, true),
-    verbatim: (isNormalized) => printJson(new CanonicalWriter(referenced, isNormalized, true).write(type)),
-  });
+  const schema = new AvroSchema(type, referenced, [...reader.named.values()].slice(referenced.length));
   const flaws = isNew ? schema.flaws() : [];
   const allowed = new Set(flaws.length > 0 ? tolerated?.() : []);
   const flaw = flaws.find((each) => !allowed.has(each));
@@ -32,37 +28,31 @@ export function parseAvro({ text, references, isNew, tolerated }: Source): Parse
   return schema;
 }
 
-export function canonical(type: AvroType, referenced: readonly NamedType[], isNormalized: boolean): string {
-  return printJson(new CanonicalWriter(referenced, isNormalized).write(type));
-}
-
-type Texts = Required<Pick<ParsedSchema, 'text' | 'identity' | 'verbatim'>>;
-
 /** A parsed Avro schema, with its named types resolved. */
 class AvroSchema implements ParsedSchema {
-  readonly text: string;
-  readonly identity: string;
-  readonly verbatim: Texts['verbatim'];
   readonly #type: AvroType;
+  readonly #referenced: readonly NamedType[];
   /** The named types defined in this schema rather than in its references. */
   readonly #own: readonly NamedType[];
   #plan: Plan | undefined;
   #frame: Frame | undefined;
 
-  constructor(type: AvroType, own: readonly NamedType[], { text, identity, verbatim }: Texts) {
-    this.text = text;
-    this.identity = identity;
-    this.verbatim = verbatim;
+  constructor(type: AvroType, referenced: readonly NamedType[], own: readonly NamedType[]) {
     this.#type = type;
+    this.#referenced = referenced;
     this.#own = own;
   }
 
-  normalized() {
-    return { text: this.identity, identity: this.identity };
+  stored(isNormalized: boolean): StoredForm {
+    return {
+      text: new CanonicalWriter(this.#referenced, isNormalized).print(this.#type),
+      identity: new CanonicalWriter(this.#referenced, true).print(this.#type),
+      verbatim: new CanonicalWriter(this.#referenced, isNormalized, true).print(this.#type),
+    };
   }
 
   resolved(isNormalized: boolean): string {
-    return canonical(this.#type, [], isNormalized);
+    return new CanonicalWriter([], isNormalized).print(this.#type);
   }
 
   flaws(): string[] {
@@ -136,7 +126,7 @@ const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 /**
  * Serializes a schema like `Schema.toString` in Avro's Java library. Confluent's registry stores schemas in this form.
  */
-class CanonicalWriter {
+export class CanonicalWriter {
   readonly #written: Set<NamedType>;
   readonly #isNormalized: boolean;
   readonly #keepsNumbers: boolean;
@@ -153,15 +143,19 @@ class CanonicalWriter {
     this.#keepsNumbers = keepsNumbers;
   }
 
-  write(type: AvroType, namespace = ''): JsonTree {
+  print(type: AvroType): string {
+    return printJson(this.#write(type, ''));
+  }
+
+  #write(type: AvroType, namespace: string): JsonTree {
     if ('fullName' in type) return this.#named(type, namespace);
     if (type.kind === 'union') {
       const branches: JsonTree[] = [];
-      for (const branch of type.branches) branches.push(this.write(branch, namespace));
+      for (const branch of type.branches) branches.push(this.#write(branch, namespace));
       return branches;
     }
     const out: JsonMap = new Map([['type', type.kind]]);
-    if ('items' in type) out.set(type.kind === 'map' ? 'values' : 'items', this.write(type.items, namespace));
+    if ('items' in type) out.set(type.kind === 'map' ? 'values' : 'items', this.#write(type.items, namespace));
     this.#addCustom(out, type.json, OF_TYPES);
     return out.size === 1 ? type.kind : out;
   }
@@ -193,7 +187,7 @@ class CanonicalWriter {
 
   #field({ name, type, aliases, json }: Field, namespace: string): JsonTree {
     const out: JsonMap = new Map([['name', name]]);
-    out.set('type', this.write(type, namespace));
+    out.set('type', this.#write(type, namespace));
     if (typeof json.get('doc') === 'string') copy(out, json, 'doc');
     this.#addValue(out, json, 'default');
     // Java reads a quoted default of a float or double as a number.

@@ -1,7 +1,7 @@
 /** Joins `.avsc` files that use each other's types into one schema. */
 import { invalidSchema } from '../../errors.ts';
 import { type JsonTree, parseJson, printJson } from '../json-tree.ts';
-import { canonical } from './avro.ts';
+import { CanonicalWriter } from './avro.ts';
 import { type AvroType, declaredNameOf, partsOf, TypeReader } from './types.ts';
 
 export interface Neighbour {
@@ -25,7 +25,7 @@ export function withNeighbours(text: string, directories: readonly (readonly Nei
   const tree = parseJson(text);
   const type = new TypeReader(lookUp).read(tree);
   if (Array.isArray(tree) && tree.some((each) => each instanceof Map)) checkIsUnion(partsOf(type));
-  return canonical(type, [], false);
+  return new CanonicalWriter([], false).print(type);
 }
 
 function definitionsIn({ path, text }: Neighbour) {

@@ -3,7 +3,7 @@ import { invalidValue, messageOf } from '../../errors.ts';
 import { sortedJson } from '../../store/records.ts';
 import { JsonIndex } from '../bytes/json-index.ts';
 import type { Output } from '../bytes/output.ts';
-import type { Decode, Encode, Incompatibility, ParsedSchema, Source, ValueType } from '../format.ts';
+import type { Decode, Encode, Incompatibility, ParsedSchema, Source, StoredForm, ValueType } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree, parseJson, printJson } from '../json-tree.ts';
 import { exactText, isMultipleOf } from '../scalars.ts';
 import { jsonProblems } from './compatibility.ts';
@@ -16,26 +16,22 @@ export function parseJsonSchema({ text, references }: Source): ParsedSchema {
   for (const each of references) graph.add(each.name, parseJson(each.text));
   const root = graph.add('', parseJson(text));
   graph.link(root);
-  return new JsonSchema(graph, root, printJson(root));
+  return new JsonSchema(graph, root);
 }
 
 /** A parsed JSON Schema. Its validator is compiled on first use. */
 class JsonSchema implements ParsedSchema {
-  readonly text: string;
-  readonly identity: string;
   readonly #graph: SchemaGraph;
   readonly #root: Subschema;
   #validate: ((value: unknown) => void) | undefined;
 
-  constructor(graph: SchemaGraph, root: Subschema, text: string) {
-    this.text = text;
-    this.identity = text;
+  constructor(graph: SchemaGraph, root: Subschema) {
     this.#graph = graph;
     this.#root = root;
   }
 
-  normalized() {
-    const text = printJson(this.#root, true);
+  stored(isNormalized: boolean): StoredForm {
+    const text = printJson(this.#root, isNormalized);
     return { text, identity: text };
   }
 

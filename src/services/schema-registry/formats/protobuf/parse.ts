@@ -10,15 +10,15 @@ interface Statement {
   readonly line: number;
 }
 
-/** Matches the statements, such as `syntax` and `package`, that affect how the rest of the file is interpreted. */
-const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
+/** Matches the statements that affect how the rest of the file is interpreted. */
+const CONTEXT = /^(syntax|edition|package)\b/;
 const MAX_CONTEXT_LENGTH = 2000;
 
 export function parseFile(text: string): FileDescriptor {
   const { statements: all, fileOptions, table } = statementsOf(new Tokens(text));
   const context = all.flatMap((each) => (CONTEXT.test(each.text) ? each.text.replace(/\s+/g, ' ') : [])).join('');
   if (context.length > MAX_CONTEXT_LENGTH) {
-    throw invalidSchema('the syntax, package and feature declarations are too long');
+    throw invalidSchema('the syntax and package declarations are too long');
   }
 
   const parse = (statement: Statement) => parseStatement(context, statement);

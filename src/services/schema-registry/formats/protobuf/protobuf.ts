@@ -4,7 +4,7 @@ import { invalidValue, RegistryError } from '../../errors.ts';
 import type { PlainUse } from '../../wire.ts';
 import { indexing } from '../bytes/json-index.ts';
 import { type Output, ValueTooLargeError } from '../bytes/output.ts';
-import type { Decode, Encode, Frame, Incompatibility, ParsedSchema, Source, ValueType } from '../format.ts';
+import type { Decode, Encode, Frame, Incompatibility, ParsedSchema, Source, StoredForm, ValueType } from '../format.ts';
 import { protobufProblems } from './compatibility.ts';
 import { Decoder } from './decode.ts';
 import { camelCase, type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
@@ -30,7 +30,7 @@ export function parseProtobuf({ text: given, references }: Source): ParsedSchema
   const { file, linker } = linked(text, references);
   const options = new OptionCodec([linker, builtIn]);
   options.encodeAll(file);
-  return new ProtobufSchema(text, file, linker, options.skipped, identityOf(file, options.skipped, false));
+  return new ProtobufSchema(text, file, linker, options.skipped);
 }
 
 function linked(text: string, references: Source['references']) {
@@ -61,33 +61,31 @@ function withEntriesLast(message: MessageDescriptor): MessageDescriptor {
 
 /** A parsed Protobuf schema: a file descriptor and the declarations that its type names resolve to. */
 class ProtobufSchema implements ParsedSchema {
-  readonly text: string;
-  readonly identity: string;
   readonly file: FileDescriptor;
   readonly declarations: Linker['declarations'];
+  readonly #text: string;
   readonly #missingImports: ReadonlySet<string>;
   readonly #skippedOptions: readonly string[];
   readonly #plans = new Map<MessageDescriptor, MessagePlan>();
   #hasRenamedFields: boolean | undefined;
 
-  constructor(text: string, file: FileDescriptor, linker: Linker, skippedOptions: readonly string[], identity: string) {
-    this.text = text;
-    this.identity = identity;
+  constructor(text: string, file: FileDescriptor, linker: Linker, skippedOptions: readonly string[]) {
+    this.#text = text;
     this.file = file;
     this.declarations = linker.declarations;
     this.#missingImports = linker.missing;
     this.#skippedOptions = skippedOptions;
   }
 
-  normalized() {
+  stored(isNormalized: boolean): StoredForm {
     // Move map entry types to the end, because clients that normalize a schema do not count them when computing the
     // index of a nested message.
     const isShifted = [...scopesIn(this.file)].some(([, { nestedType = [] }]) =>
       nestedType.some((each, at) => !isMapEntry(each) && isMapEntry(nestedType[at - 1])),
     );
     const messageType = (this.file.messageType ?? []).map(withEntriesLast);
-    const text = isShifted ? printFile({ ...this.file, messageType }) : this.text;
-    return { text, identity: identityOf(this.file, this.#skippedOptions, true) };
+    const text = isNormalized && isShifted ? printFile({ ...this.file, messageType }) : this.#text;
+    return { text, identity: identityOf(this.file, this.#skippedOptions, isNormalized) };
   }
 
   fieldNames(): string[] {
