@@ -24,6 +24,7 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from fastavro.schema import fingerprint, to_parsing_canonical_form
 from google.protobuf import any_pb2, descriptor_pb2, descriptor_pool, json_format, message_factory, proto
 from google.protobuf import duration_pb2, field_mask_pb2, struct_pb2, timestamp_pb2, wrappers_pb2
+from google.protobuf.message import DecodeError
 
 url, count, seed = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 rng = random.Random(seed)
@@ -325,6 +326,15 @@ class Protobuf:
         # The entries of a map may have changed their order, but not their length.
         return "length-prefix", framed.getvalue()[: framed.tell() - len(data[6:])] + data[6:], data[6:]
 
+    def is_message(self, data):
+        """Whether the library could have written these bytes without a prefix, so that no reader can tell that they have one."""
+        try:
+            message = self.type.FromString(data)
+        except DecodeError:
+            return False
+        message.DiscardUnknownFields()
+        return message.ByteSize() == len(data)
+
     @staticmethod
     def canonical(message):
         return message.SerializeToString(deterministic=True)
@@ -374,7 +384,8 @@ def check_framing(schema, subject, topic, offset, samples, decoded):
     for start, stored, framing in [(offset, framed, names[0]), (offset + BATCH, bare, None)]:
         for data, message, expected in zip(stored, consume(topic, start, "decode=true"), decoded):
             found = message["value"], message.get("valueSchema", {}).get("framing")
-            assert found == (expected["value"], framing), f"{data.hex()} is shown as {found} for {schema.request}"
+            is_ambiguous = framing == "length-prefix" and schema.is_message(data)
+            assert found == (expected["value"], framing) or is_ambiguous, f"{data.hex()} is shown as {found} for {schema.request}"
 
 
 def check(make):

@@ -184,7 +184,9 @@ describe('Protobuf', () => {
 
   test('a serialized descriptor and its .proto text count as the same schema', () => {
     const schema = proto(text);
-    expect(parser(parseProtobuf, String)(schema.serialized?.()).stored(false).identity).toBe(schema.stored(false).identity);
+    expect(parser(parseProtobuf, String)(schema.serialized?.()).stored(false).identity).toBe(
+      schema.stored(false).identity,
+    );
     expect(proto(text.replace('com.shop', 'org.shop')).stored(false).identity).not.toBe(schema.stored(false).identity);
   });
 

@@ -1,9 +1,11 @@
 /** A message that follows its length as a varint, as Java's `writeDelimitedTo` writes it. */
 import protobuf from 'protobufjs';
 import { uvarintSize } from '../../../../../protocol/wire/writer.ts';
+import { JsonIndex } from '../bytes/json-index.ts';
 import { Output, ValueTooLargeError } from '../bytes/output.ts';
 import type { Frame } from '../format.ts';
 import { Decoder } from './decode.ts';
+import { encodeProtobuf } from './encode.ts';
 import { UNKNOWN_FIELDS } from './fields.ts';
 import type { MessagePlan } from './plan.ts';
 import { aimed, type Span } from './wire-fields.ts';
@@ -26,18 +28,23 @@ export function lengthPrefixFrame(plan: MessagePlan): Frame {
 
       // The first tag of a message can equal the length of the rest, so the better fit decides.
       const fit = isExpected ? 'invalid' : fitOf(plan, whole);
-      return fit === 'invalid' || (fit === 'unknownFields' && fitOf(plan, data) === 'exact') ? data.start : start;
+      return fit === 'invalid' || (fit === 'irregular' && fitOf(plan, data) === 'regular') ? data.start : start;
     },
   };
 }
 
-function fitOf(plan: MessagePlan, span: Span): 'invalid' | 'unknownFields' | 'exact' {
-  const output = new Output();
-  output.limitTo(MAX_TRIAL_BYTES);
+/** A message is regular if it has no unknown fields, and its fields are encoded as a serializer would encode them. */
+function fitOf(plan: MessagePlan, span: Span): 'invalid' | 'irregular' | 'regular' {
+  const json = new Output();
+  const encoded = new Output();
+  json.limitTo(MAX_TRIAL_BYTES);
   try {
-    new Decoder(output, false).message(plan, span, 0);
+    new Decoder(json, false).message(plan, span, 0);
+    const text = json.bytes.toString('utf8', 0, json.length);
+    if (text.includes(`"${UNKNOWN_FIELDS}":`)) return 'irregular';
+    encodeProtobuf(plan, JsonIndex.of(text), encoded);
   } catch (failure) {
-    if (!(failure instanceof ValueTooLargeError)) return 'invalid';
+    return failure instanceof ValueTooLargeError ? 'irregular' : 'invalid';
   }
-  return output.bytes.includes(`"${UNKNOWN_FIELDS}":`) ? 'unknownFields' : 'exact';
+  return encoded.bytes.compare(span.bytes, span.start, span.end, 0, encoded.length) === 0 ? 'regular' : 'irregular';
 }
