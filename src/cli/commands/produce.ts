@@ -23,7 +23,7 @@ import { explain, isAbort } from './explain.ts';
 import { ImportProgress } from './import-progress.ts';
 import { delimiterBytes, type InputFlags, ProduceInput } from './produce-input.ts';
 import { retentionCheck } from './retention-check.ts';
-import { encoderOf, hasSchema } from './schemas.ts';
+import { encoderOf, hasSchema, type SchemaFlags } from './schemas.ts';
 import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
@@ -358,8 +358,8 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
     const where = `line ${number}`;
     const json = parseJsonLine(line, where);
     const { topic, partition: sourcePartition, key, value, headers, keySchema, valueSchema } = json;
-    if (keySchema && !hasSchema(flags, 'key')) throw lacksSchema(where, 'key', keySchema);
-    if (valueSchema && !hasSchema(flags, 'value')) throw lacksSchema(where, 'value', valueSchema);
+    if (keySchema) checkSchemaFlags(flags, where, 'key', keySchema);
+    if (valueSchema) checkSchemaFlags(flags, where, 'value', valueSchema);
     if (samePartition && sourcePartition === undefined) {
       throw new UsageError(`${where} has no "partition", which --same-partition needs`);
     }
@@ -395,16 +395,24 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
 }
 
 /**
- * Creates the error for an input line that was decoded with a schema, when no `--schema` or `--key-schema` option was
- * given to encode it again. Sending the line unchanged would write JSON text instead of Avro or Protobuf.
+ * Throws unless the flags say how to encode a line that was decoded with a schema. Otherwise it would be written as JSON
+ * text, or without the framing that its consumers expect.
  */
-function lacksSchema(
+function checkSchemaFlags(
+  flags: SchemaFlags,
   where: string,
-  part: string,
-  { id, plain }: { id: number; plain?: boolean | undefined },
-): UsageError {
-  const name = part === 'key' ? 'key-schema' : 'schema';
-  const flag = plain === true ? `--plain-${name} ${id > 0 ? id : 'FILE'}` : `--${name} ${id}`;
+  part: 'key' | 'value',
+  { id, plain, framing }: { id: number; plain?: boolean | undefined; framing?: string | undefined },
+): void {
+  const prefix = part === 'key' ? 'key-' : '';
+  const [plainFlag, framingFlag] =
+    part === 'key' ? [flags.plainKeySchema, flags.keyFraming] : [flags.plainSchema, flags.framing];
+  if (framing !== undefined && plainFlag !== undefined && framingFlag === undefined) {
+    throw new UsageError(`${where} has a ${part} that had a framing: add --${prefix}framing ${framing}, or none`);
+  }
+  if (hasSchema(flags, part)) return;
+
+  const flag = plain === true ? `--plain-${prefix}schema ${id > 0 ? id : 'FILE'}` : `--${prefix}schema ${id}`;
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;
-  return new UsageError(`${where} has a ${part} that was decoded with a schema: ${advice}`);
+  throw new UsageError(`${where} has a ${part} that was decoded with a schema: ${advice}`);
 }

@@ -186,6 +186,16 @@ describe('framings', () => {
       expect(messages.map((each: DecodedMessage) => each.valueSchema?.framing)).toEqual([framing, undefined]);
     });
 
+    test('is not lost when decoded lines are sent again', async () => {
+      await broker.produce('t', { value: framed });
+      const lines = await samsa(['consume', 't', '-e', '--json', '--decode', '--plain-schema', ...schema]);
+      const produce = ['produce', 't', '--json', '--plain-schema', ...schema];
+
+      expect((await cli(broker.port, produce, { stdin: lines })).stderr).toContain(`add --framing ${framing}`);
+      await samsa([...produce, '--framing', framing], lines);
+      expect(await stored('t')).toEqual([framed, framed]);
+    });
+
     test('once it is saved, every interface writes it and expects it', async () => {
       await broker.produce('t', { value: bare });
       expect(await samsa(['schema', 'use', 't', ...schema, '--framing', framing])).toContain(framing);

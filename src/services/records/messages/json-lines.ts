@@ -14,7 +14,7 @@ import { bytes, closedObject, headers, partition, record } from './record-schema
 /** The schema that `samsa consume --json --decode` has decoded a key or value with. */
 const usedSchema = {
   type: 'object',
-  properties: { id: { type: 'integer' }, plain: { type: 'boolean' } },
+  properties: { id: { type: 'integer' }, plain: { type: 'boolean' }, framing: { type: 'string' } },
   required: ['id'],
 } as const;
 /** It is closed, because a misspelled `value` would otherwise make the record a tombstone. */
