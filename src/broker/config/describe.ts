@@ -207,7 +207,7 @@ function entry(
 
 function documentationOf(name: string, key: ConfigKey): string {
   const fallback = key.default === undefined || key.default === null ? 'none' : key.default || 'empty';
-  return `Valid values: ${ruleOf(name, key).allowed}. Default: ${fallback}. Importance: ${key.importance?.toLowerCase() ?? 'medium'}.`;
+  return `Valid values: ${ruleOf(name, key).allowed}. Default: ${fallback}.`;
 }
 
 /**

@@ -33,7 +33,7 @@ export const MIRROR_TOPIC_KEYS = {
  */
 export const mirrorTopicCatalogue: readonly (readonly [name: string, key: ConfigKey])[] = Object.values(
   MIRROR_TOPIC_KEYS,
-).map((name) => [name, { type: 'STRING', default: null, importance: 'LOW', internal: true }]);
+).map((name) => [name, { type: 'STRING', default: null, internal: true }]);
 
 /**
  * Whether a topic or broker config is one of the mirror configs. Changing such a config requires the ALTER permission

@@ -18,7 +18,7 @@ export const SAFE_MIN_ISR = 'samsa.safe.min.insync.replicas';
 /** The topic configs in which Samsa stores state. DescribeConfigs lists them only for topics on which they are set. */
 export const stateTopicCatalogue: readonly (readonly [name: string, key: TopicKey])[] = [
   ...mirrorTopicCatalogue,
-  [PENDING_MIN_ISR, { type: 'STRING', default: null, importance: 'LOW', internal: true }],
+  [PENDING_MIN_ISR, { type: 'STRING', default: null, internal: true }],
 ];
 
 const catalogue: ReadonlyMap<string, TopicKey> = new Map<string, TopicKey>([

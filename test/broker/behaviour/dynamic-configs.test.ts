@@ -164,9 +164,7 @@ describe('group configs', () => {
     expect(await alter(client, GROUP, 'g', [key, SET, '50000'])).toEqual([NONE, null]);
     const described = await describeOne(client, GROUP, 'g', key);
     expect(described).toMatchObject({ value: '50000', configSource: 8 });
-    expect(described?.documentation).toBe(
-      'Valid values: a 32-bit integer, at least 1. Default: 45000. Importance: medium.',
-    );
+    expect(described?.documentation).toBe('Valid values: a 32-bit integer, at least 1. Default: 45000.');
     expect(await alter(client, GROUP, 'g', [key, SET, '60001'])).toEqual([
       INVALID_CONFIG,
       expect.stringMatching(`^${key}=60001 .*45000.*60000`),

@@ -37,20 +37,17 @@ const golden: Case[] = gunzipSync(readFileSync(new URL('../../golden/config-valu
 const facts = JSON.parse(readFileSync(new URL('../../golden/facts.json', import.meta.url), 'utf8'));
 
 describe('the config catalogue', () => {
-  test.each([...catalogues.keys()])(
-    'has the same %s keys, types, defaults, importance levels and limits as Kafka 4.4.0',
-    (area) => {
-      const ours = Object.entries(catalogues.get(area)!).map(([name, key]) => [
-        name,
-        { type: key.type, default: key.default, importance: key.importance ?? 'MEDIUM', valid: key.valid || undefined },
-      ]);
-      const kafkas = Object.entries<ConfigKey>(facts[area]).map(([name, key]) => [
-        name,
-        { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
-      ]);
-      expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(kafkas));
-    },
-  );
+  test.each([...catalogues.keys()])('has the same %s keys, types, defaults and limits as Kafka 4.4.0', (area) => {
+    const ours = Object.entries(catalogues.get(area)!).map(([name, key]) => [
+      name,
+      { type: key.type, default: key.default, valid: key.valid || undefined },
+    ]);
+    const kafkas = Object.entries<ConfigKey>(facts[area]).map(([name, key]) => [
+      name,
+      { type: key.type, default: key.default, valid: key.valid || undefined },
+    ]);
+    expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(kafkas));
+  });
 
   test('has a valid default value for every key', () => {
     for (const keys of catalogues.values()) {

@@ -2,29 +2,10 @@ import type { ConfigKey } from './key.ts';
 
 /** Tiered storage configs. Names, types, defaults and limits match Apache Kafka. */
 export const remoteStorageKeys = {
-  'follower.fetch.last.tiered.offset.enable': {
-    type: 'BOOLEAN',
-    default: 'false',
-    update: 'cluster-wide',
-  },
-  'log.remote.copy.lag.bytes': {
-    type: 'LONG',
-    default: '-1',
-    valid: '[-1,...]',
-    update: 'cluster-wide',
-  },
-  'log.remote.copy.lag.ms': {
-    type: 'LONG',
-    default: '0',
-    valid: '[-1,...]',
-    update: 'cluster-wide',
-  },
-  'remote.fetch.max.wait.ms': {
-    type: 'INT',
-    default: '500',
-    valid: '[1,...]',
-    update: 'cluster-wide',
-  },
+  'follower.fetch.last.tiered.offset.enable': { type: 'BOOLEAN', default: 'false', update: 'cluster-wide' },
+  'log.remote.copy.lag.bytes': { type: 'LONG', default: '-1', valid: '[-1,...]', update: 'cluster-wide' },
+  'log.remote.copy.lag.ms': { type: 'LONG', default: '0', valid: '[-1,...]', update: 'cluster-wide' },
+  'remote.fetch.max.wait.ms': { type: 'INT', default: '500', valid: '[1,...]', update: 'cluster-wide' },
   'remote.list.offsets.request.timeout.ms': {
     type: 'LONG',
     default: '30000',
@@ -34,7 +15,6 @@ export const remoteStorageKeys = {
   'remote.log.index.file.cache.total.size.bytes': {
     type: 'LONG',
     default: '1073741824',
-    importance: 'LOW',
     valid: '[1,...]',
     update: 'cluster-wide',
     ignored: true,
@@ -42,7 +22,6 @@ export const remoteStorageKeys = {
   'remote.log.index.file.cache.ttl.ms': {
     type: 'LONG',
     default: '900000',
-    importance: 'LOW',
     valid: '[-1,...]',
     internal: true,
     ignored: true,
@@ -59,18 +38,8 @@ export const remoteStorageKeys = {
     valid: '[1,...]',
     update: 'cluster-wide',
   },
-  'remote.log.manager.copy.quota.window.num': {
-    type: 'INT',
-    default: '11',
-    valid: '[1,...]',
-    ignored: true,
-  },
-  'remote.log.manager.copy.quota.window.size.seconds': {
-    type: 'INT',
-    default: '1',
-    valid: '[1,...]',
-    ignored: true,
-  },
+  'remote.log.manager.copy.quota.window.num': { type: 'INT', default: '11', valid: '[1,...]', ignored: true },
+  'remote.log.manager.copy.quota.window.size.seconds': { type: 'INT', default: '1', valid: '[1,...]', ignored: true },
   'remote.log.manager.expiration.thread.pool.size': {
     type: 'INT',
     default: '10',
@@ -84,18 +53,8 @@ export const remoteStorageKeys = {
     update: 'cluster-wide',
     description: 'The maximum rate at which a broker reads from remote storage for consumers.',
   },
-  'remote.log.manager.fetch.quota.window.num': {
-    type: 'INT',
-    default: '11',
-    valid: '[1,...]',
-    ignored: true,
-  },
-  'remote.log.manager.fetch.quota.window.size.seconds': {
-    type: 'INT',
-    default: '1',
-    valid: '[1,...]',
-    ignored: true,
-  },
+  'remote.log.manager.fetch.quota.window.num': { type: 'INT', default: '11', valid: '[1,...]', ignored: true },
+  'remote.log.manager.fetch.quota.window.size.seconds': { type: 'INT', default: '1', valid: '[1,...]', ignored: true },
   'remote.log.manager.follower.thread.pool.size': {
     type: 'INT',
     default: '2',
@@ -103,41 +62,12 @@ export const remoteStorageKeys = {
     update: 'cluster-wide',
     ignored: true,
   },
-  'remote.log.manager.task.interval.ms': { type: 'LONG', default: '30000', importance: 'LOW', valid: '[1,...]' },
-  'remote.log.manager.task.retry.backoff.max.ms': {
-    type: 'LONG',
-    default: '30000',
-    importance: 'LOW',
-    valid: '[1,...]',
-    internal: true,
-  },
-  'remote.log.manager.task.retry.backoff.ms': {
-    type: 'LONG',
-    default: '500',
-    importance: 'LOW',
-    valid: '[1,...]',
-    internal: true,
-  },
-  'remote.log.manager.task.retry.jitter': {
-    type: 'DOUBLE',
-    default: '0.2',
-    importance: 'LOW',
-    valid: '[0,...,0.5]',
-    internal: true,
-  },
-  'remote.log.manager.thread.pool.size': {
-    type: 'INT',
-    default: '2',
-    valid: '[1,...]',
-    ignored: true,
-  },
-  'remote.log.metadata.custom.metadata.max.bytes': {
-    type: 'INT',
-    default: '128',
-    importance: 'LOW',
-    valid: '[0,...]',
-    ignored: true,
-  },
+  'remote.log.manager.task.interval.ms': { type: 'LONG', default: '30000', valid: '[1,...]' },
+  'remote.log.manager.task.retry.backoff.max.ms': { type: 'LONG', default: '30000', valid: '[1,...]', internal: true },
+  'remote.log.manager.task.retry.backoff.ms': { type: 'LONG', default: '500', valid: '[1,...]', internal: true },
+  'remote.log.manager.task.retry.jitter': { type: 'DOUBLE', default: '0.2', valid: '[0,...,0.5]', internal: true },
+  'remote.log.manager.thread.pool.size': { type: 'INT', default: '2', valid: '[1,...]', ignored: true },
+  'remote.log.metadata.custom.metadata.max.bytes': { type: 'INT', default: '128', valid: '[0,...]', ignored: true },
   'remote.log.metadata.manager.class.name': {
     type: 'STRING',
     default: 'org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager',
@@ -145,11 +75,7 @@ export const remoteStorageKeys = {
     ignored: true,
   },
   'remote.log.metadata.manager.class.path': { type: 'STRING', default: null, ignored: true },
-  'remote.log.metadata.manager.impl.prefix': {
-    type: 'STRING',
-    default: 'rlmm.config.',
-    valid: 'non-empty string',
-  },
+  'remote.log.metadata.manager.impl.prefix': { type: 'STRING', default: 'rlmm.config.', valid: 'non-empty string' },
   'remote.log.metadata.manager.listener.name': {
     type: 'STRING',
     default: null,
@@ -157,19 +83,8 @@ export const remoteStorageKeys = {
     ignored: true,
   },
   'remote.log.reader.max.pending.tasks': { type: 'INT', default: '100', valid: '[1,...]' },
-  'remote.log.reader.threads': {
-    type: 'INT',
-    default: '10',
-    valid: '[1,...]',
-    update: 'cluster-wide',
-    ignored: true,
-  },
-  'remote.log.storage.manager.class.name': {
-    type: 'STRING',
-    default: null,
-    valid: 'non-empty string',
-    ignored: true,
-  },
+  'remote.log.reader.threads': { type: 'INT', default: '10', valid: '[1,...]', update: 'cluster-wide', ignored: true },
+  'remote.log.storage.manager.class.name': { type: 'STRING', default: null, valid: 'non-empty string', ignored: true },
   'remote.log.storage.manager.class.path': { type: 'STRING', default: null, ignored: true },
   'remote.log.storage.manager.impl.prefix': {
     type: 'STRING',

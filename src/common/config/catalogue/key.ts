@@ -6,8 +6,6 @@ export interface ConfigKey {
    * value.
    */
   readonly default?: string | null;
-  /** `MEDIUM` if absent. */
-  readonly importance?: 'HIGH' | 'MEDIUM' | 'LOW';
   /** Kafka's description of allowed values; `value-rules.ts` parses it. */
   readonly valid?: string;
   /** Whether an empty list is rejected. */

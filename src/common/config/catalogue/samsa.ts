@@ -8,7 +8,6 @@ export const samsaKeys = {
   'access.control.allow.origin': {
     type: 'LIST',
     default: '',
-    importance: 'LOW',
     description: 'The origins whose web pages may call the HTTP API (CORS).',
   },
   // Added in Kafka 4.5 (KIP-1395).
@@ -22,13 +21,11 @@ export const samsaKeys = {
   'http.allowed.hosts': {
     type: 'LIST',
     default: '',
-    importance: 'LOW',
     description: 'Additional host names that the HTTP server accepts when authentication is off.',
   },
   'http.authentication.method': {
     type: 'STRING',
     default: null,
-    importance: 'HIGH',
     valid: '[BASIC, NONE]',
     description:
       'Whether the HTTP server requires authentication. If unset, it is required whenever a Kafka client listener requires it.',
@@ -36,42 +33,36 @@ export const samsaKeys = {
   'http.console': {
     type: 'STRING',
     default: 'full',
-    importance: 'LOW',
     valid: '[full, read-only, off]',
     description: 'Whether the web console is fully enabled, read-only or off.',
   },
   'http.consume.max.bytes': {
     type: 'INT',
     default: '4194304',
-    importance: 'LOW',
     valid: '[1024,...]',
     description: 'The maximum size of a /consume response.',
   },
   'http.consume.max.record.bytes': {
     type: 'INT',
     default: '4194304',
-    importance: 'LOW',
     valid: '[1024,...]',
     description: 'The maximum uncompressed size of a record that is read over HTTP.',
   },
   'http.consume.max.records': {
     type: 'INT',
     default: '10000',
-    importance: 'LOW',
     valid: '[1,...]',
     description: 'The maximum number of records in a /consume response.',
   },
   'http.consume.max.wait.ms': {
     type: 'INT',
     default: '30000',
-    importance: 'LOW',
     valid: '[0,...,300000]',
     description: 'The maximum time a /consume request waits for records.',
   },
   'http.idempotence.max.bytes': {
     type: 'INT',
     default: null,
-    importance: 'LOW',
     valid: '[0,...]',
     description:
       "The memory for the cluster's idempotency keys (160 bytes each). At the limit, new keys get status 429. If unset, an eighth of the heap.",
@@ -79,14 +70,12 @@ export const samsaKeys = {
   'http.idempotence.ms': {
     type: 'INT',
     default: '900000',
-    importance: 'LOW',
     valid: '[0,...]',
     description: 'How long after its first attempt a request with an idempotency key can be repeated safely.',
   },
   'http.listeners': {
     type: 'LIST',
     default: '',
-    importance: 'HIGH',
     description: 'The http:// or https:// URLs that serve the HTTP API, the console and metrics.',
   },
   'http.max.connections': {
@@ -98,21 +87,18 @@ export const samsaKeys = {
   'http.max.in.flight.bytes': {
     type: 'INT',
     default: '67108864',
-    importance: 'LOW',
     valid: '[1024,...]',
     description: 'The total memory limit for HTTP request bodies, responses and WebSocket frames.',
   },
   'http.max.in.flight.requests': {
     type: 'INT',
     default: '1280',
-    importance: 'LOW',
     valid: '[1,...]',
     description: 'The maximum number of concurrent HTTP requests.',
   },
   'http.produce.max.records': {
     type: 'INT',
     default: '10000',
-    importance: 'LOW',
     valid: '[1,...]',
     description: 'The maximum number of records in an HTTP produce request.',
   },
@@ -125,14 +111,12 @@ export const samsaKeys = {
   'http.stream.buffer.bytes': {
     type: 'INT',
     default: '65536',
-    importance: 'LOW',
     valid: '[1024,...]',
     description: 'The number of bytes that an event stream or WebSocket consumer reads at a time.',
   },
   'http.stream.heartbeat.ms': {
     type: 'INT',
     default: '15000',
-    importance: 'LOW',
     valid: '[100,...]',
     description: 'The heartbeat interval of event streams and WebSockets.',
   },
@@ -145,7 +129,6 @@ export const samsaKeys = {
   'samsa.auto.balance.bytes.per.second': {
     type: 'LONG',
     default: '10485760',
-    importance: 'LOW',
     valid: '[1,...]',
     update: 'cluster-wide',
     description: 'The per-broker replication throttle for automatic balancing.',
@@ -153,7 +136,6 @@ export const samsaKeys = {
   'samsa.auto.balance.interval.ms': {
     type: 'INT',
     default: '60000',
-    importance: 'LOW',
     valid: '[100,...]',
     update: 'cluster-wide',
     description:
@@ -169,7 +151,6 @@ export const samsaKeys = {
   'samsa.auto.balance.moves': {
     type: 'STRING',
     default: null,
-    importance: 'LOW',
     update: 'cluster-wide',
     description:
       'The list of reassignments that automatic balancing has started. The brokers update this value themselves.',
@@ -177,7 +158,6 @@ export const samsaKeys = {
   'samsa.auto.balance.rates': {
     type: 'STRING',
     default: null,
-    importance: 'LOW',
     update: 'cluster-wide',
     description:
       'The throttle rates that automatic balancing has set and must still remove. The brokers update this value themselves.',
@@ -185,7 +165,6 @@ export const samsaKeys = {
   'samsa.auto.balance.rest.ms': {
     type: 'LONG',
     default: '3600000',
-    importance: 'LOW',
     valid: '[0,...]',
     update: 'cluster-wide',
     description: 'The minimum time that automatic balancing waits before it reassigns the same partition again.',
@@ -193,20 +172,17 @@ export const samsaKeys = {
   'samsa.auto.voters': {
     type: 'BOOLEAN',
     default: 'false',
-    importance: 'LOW',
     description: 'Whether the cluster automatically spreads its voters across machines.',
   },
   'samsa.auto.voters.lost.ms': {
     type: 'INT',
     default: '60000',
-    importance: 'LOW',
     valid: '[0,...]',
     description: 'How long a voter can be unreachable before it is replaced automatically.',
   },
   'samsa.unfinished.operation': {
     type: 'STRING',
     default: null,
-    importance: 'LOW',
     update: 'per-broker',
     description:
       'The long operation that was started over HTTP and has not ended. The broker updates this value itself.',
@@ -214,7 +190,6 @@ export const samsaKeys = {
   'samsa.init.applied': {
     type: 'LIST',
     default: '',
-    importance: 'LOW',
     update: 'cluster-wide',
     description:
       'Hashes of what init files have created, so that it stays removed once you remove it. The broker updates this value itself.',
@@ -222,7 +197,6 @@ export const samsaKeys = {
   'samsa.backup.last.timestamp': {
     type: 'LONG',
     default: '-1',
-    importance: 'LOW',
     valid: '[-1,...]',
     update: 'cluster-wide',
     description: 'The time of the last backup. Set by samsa backup.',
@@ -230,7 +204,6 @@ export const samsaKeys = {
   'samsa.backup.max.age.ms': {
     type: 'LONG',
     default: String(DEFAULT_MAX_BACKUP_AGE_MS),
-    importance: 'LOW',
     valid: '[1,...]',
     update: 'cluster-wide',
     description: 'Health checks warn if the last backup is older than this.',
@@ -238,14 +211,12 @@ export const samsaKeys = {
   'samsa.balance.excluded.brokers': {
     type: 'LIST',
     default: '',
-    importance: 'LOW',
     update: 'cluster-wide',
     description: 'The IDs of the brokers to exclude from balancing. Their partitions are excluded too.',
   },
   'samsa.clock.jump.grace.ms': {
     type: 'LONG',
     default: '3600000',
-    importance: 'LOW',
     valid: '[0,...]',
     update: 'cluster-wide',
     description:
@@ -254,21 +225,18 @@ export const samsaKeys = {
   'samsa.connection.max.in.flight.bytes': {
     type: 'INT',
     default: '16777216',
-    importance: 'LOW',
     valid: '[1,...]',
     description: 'The maximum total size of the in-flight requests of a connection.',
   },
   'samsa.connection.max.in.flight.requests': {
     type: 'INT',
     default: '64',
-    importance: 'LOW',
     valid: '[1,...]',
     description: 'The maximum number of in-flight requests per connection.',
   },
   'samsa.coordinator.max.state.bytes': {
     type: 'LONG',
     default: null,
-    importance: 'LOW',
     valid: '[1,...]',
     update: 'cluster-wide',
     description:
@@ -277,7 +245,6 @@ export const samsaKeys = {
   'samsa.producer.max.state.bytes': {
     type: 'LONG',
     default: null,
-    importance: 'LOW',
     valid: '[1,...]',
     update: 'cluster-wide',
     description:
@@ -293,7 +260,6 @@ export const samsaKeys = {
   'samsa.disabled.safeguards': {
     type: 'LIST',
     default: '',
-    importance: 'LOW',
     valid: `[${SAFEGUARDS.join(', ')}]`,
     description:
       'The checks to turn off, so that the node behaves like Apache Kafka 4.4. The page on differences from Kafka says what each one prevents.',
@@ -301,41 +267,35 @@ export const samsaKeys = {
   'samsa.durable': {
     type: 'BOOLEAN',
     default: 'true',
-    importance: 'HIGH',
     description:
       'Whether records are flushed to disk before they are acknowledged. `flush.messages` and `flush.ms` can only add flushes. Test brokers turn it off.',
   },
   'samsa.fetch.max.in.flight.bytes': {
     type: 'INT',
     default: '134217728',
-    importance: 'LOW',
     valid: '[1,...]',
     description: 'The total memory limit for in-flight fetch responses.',
   },
   'samsa.fetch.max.wait.ms': {
     type: 'INT',
     default: '2147483647',
-    importance: 'LOW',
     valid: '[1,...]',
     description: 'Caps the fetch.max.wait.ms of consumers, unless their fetch.min.bytes is greater than 1.',
   },
   'samsa.group.remove.disconnected.members': {
     type: 'BOOLEAN',
     default: 'false',
-    importance: 'LOW',
     description:
       'Whether to remove a dynamic group member whose connections have closed as soon as another wants to join, instead of after its session timeout. Plain `samsa` turns it on. It has no effect if `samsa.diagnostics` is `off`.',
   },
   'samsa.log.check.compressed.records': {
     type: 'BOOLEAN',
     default: 'true',
-    importance: 'LOW',
     description: 'Whether compressed batches are decompressed and validated. Disable it only for trusted producers.',
   },
   'samsa.log.cleaner.wait.for.replicas': {
     type: 'BOOLEAN',
     default: 'true',
-    importance: 'LOW',
     update: 'cluster-wide',
     description:
       'Whether compaction keeps tombstones and transaction markers while a replica is out of sync or a former replica is down. If false, such a broker can bring back deleted keys, as in Kafka.',
@@ -343,7 +303,6 @@ export const samsaKeys = {
   'samsa.log.dir.reserve.bytes': {
     type: 'INT',
     default: '33554432',
-    importance: 'LOW',
     valid: '[0,...]',
     description:
       'The minimum free space in a log directory. If less space is free, the broker rejects writes to that directory.',
@@ -351,7 +310,6 @@ export const samsaKeys = {
   'samsa.log.journal.max.append.bytes': {
     type: 'INT',
     default: '131072',
-    importance: 'LOW',
     valid: '[0,...]',
     description:
       'The size from which a durable append flushes its segment, instead of being written to the journal too.',
@@ -365,7 +323,6 @@ export const samsaKeys = {
   'samsa.log.max.open.files': {
     type: 'INT',
     default: '65536',
-    importance: 'LOW',
     valid: '[1,...]',
     description:
       'The maximum number of log files that are kept open, up to half of the file descriptor limit. A file is flushed before it is closed for this reason.',
@@ -373,21 +330,18 @@ export const samsaKeys = {
   'samsa.log.scrub.bytes.per.second': {
     type: 'INT',
     default: '4194304',
-    importance: 'LOW',
     valid: '[0,...]',
     description: 'The read rate of the background corruption check. 0 disables it.',
   },
   'samsa.log.scrub.interval.ms': {
     type: 'LONG',
     default: '604800000',
-    importance: 'LOW',
     valid: '[1000,...]',
     description: 'The pause between passes of the background corruption check.',
   },
   'samsa.max.decompressed.batch.bytes': {
     type: 'INT',
     default: '104857600',
-    importance: 'LOW',
     valid: '[16777216,...,1073741824]',
     description:
       'The size to which a compressed batch may expand. The broker does not accept, compact or search larger ones, or read them for HTTP and queues. It can need four times this much memory. Use the same value on all brokers.',
@@ -395,7 +349,6 @@ export const samsaKeys = {
   'samsa.mirror.config.dir': {
     type: 'STRING',
     default: null,
-    importance: 'LOW',
     description: 'The directory that holds the client properties of each mirror, including credentials.',
   },
   'samsa.remote.storage': {
@@ -406,14 +359,12 @@ export const samsaKeys = {
   'samsa.remote.storage.cache.bytes': {
     type: 'LONG',
     default: '268435456',
-    importance: 'LOW',
     valid: '[0,...]',
     description: 'The size of the on-disk cache for remote reads.',
   },
   'samsa.remote.storage.delete.grace.ms': {
     type: 'LONG',
     default: '86400000',
-    importance: 'LOW',
     valid: '[0,...]',
     update: 'cluster-wide',
     description: 'How long the remote segments of a deleted topic are kept.',
@@ -426,32 +377,27 @@ export const samsaKeys = {
   'samsa.remote.storage.s3.access.key.id': {
     type: 'PASSWORD',
     default: null,
-    importance: 'LOW',
     description: 'The S3 access key ID.',
   },
   'samsa.remote.storage.s3.endpoint': {
     type: 'STRING',
     default: null,
-    importance: 'LOW',
     description: 'The URL of an S3-compatible server.',
   },
   'samsa.remote.storage.s3.path.style': {
     type: 'BOOLEAN',
     default: null,
-    importance: 'LOW',
     description: 'Whether the bucket name goes in the URL path instead of the host name.',
   },
-  'samsa.remote.storage.s3.region': { type: 'STRING', default: null, importance: 'LOW', description: 'The S3 region.' },
+  'samsa.remote.storage.s3.region': { type: 'STRING', default: null, description: 'The S3 region.' },
   'samsa.remote.storage.s3.secret.access.key': {
     type: 'PASSWORD',
     default: null,
-    importance: 'LOW',
     description: 'The S3 secret access key.',
   },
   'samsa.remote.storage.timeout.ms': {
     type: 'INT',
     default: '30000',
-    importance: 'LOW',
     valid: '[1,...]',
     description: 'How long a remote storage request may stall before it fails.',
   },
@@ -465,21 +411,18 @@ export const samsaKeys = {
   'samsa.scheduler.max.bytes': {
     type: 'LONG',
     default: '4294967296',
-    importance: 'LOW',
     valid: '[0,...]',
     description: 'The maximum uncompressed size of the pending delayed messages per broker.',
   },
   'samsa.scheduler.max.delay.ms': {
     type: 'LONG',
     default: '158112000000',
-    importance: 'LOW',
     valid: '[0,...]',
     description: 'The longest delay that a record may have. The default is five years.',
   },
   'samsa.scheduler.max.messages': {
     type: 'INT',
     default: '4000000',
-    importance: 'LOW',
     valid: '[0,...]',
     description: 'The maximum number of pending delayed messages per broker.',
   },
@@ -497,7 +440,6 @@ export const samsaKeys = {
   'schema.registry.topic': {
     type: 'STRING',
     default: SCHEMAS_TOPIC,
-    importance: 'LOW',
     description: 'The topic that stores schemas.',
   },
   // The name is librdkafka's.
