@@ -48,10 +48,15 @@ export interface LocalClientsOptions extends Pick<ClientPorts, 'onOversized' | '
   readonly random: Random;
   readonly network: Network;
   readonly excerptFor: ExcerptFor;
+  /** Returns a topic's `max.message.bytes`. */
+  readonly maxMessageBytesOf: (topic: string) => number;
   readonly timeBudget: TimeBudget;
   readonly brokerClient: BrokerClient;
   readonly tracing?: Tracing | undefined;
 }
+
+/** A topic's size limit raises that of its readers up to here. A record's JSON can be six times as large. */
+const MAX_RAISED_RECORD_BYTES = 16 * 1024 ** 2;
 
 const CLOSED = new KafkaError('NETWORK_EXCEPTION', 'the client is closed');
 
@@ -70,6 +75,13 @@ export class LocalClients {
   constructor(options: LocalClientsOptions) {
     this.#options = options;
     this.throttles = new Throttles(options.clock);
+  }
+
+  /** What a topic accepts can be read, unless the operator has set a limit for reading. */
+  #acceptedBytes(topic: string | undefined): number {
+    const { config, maxMessageBytesOf } = this.#options;
+    if (topic === undefined || config.settings.originals.has('http.consume.max.record.bytes')) return 0;
+    return Math.min(maxMessageBytesOf(topic), MAX_RAISED_RECORD_BYTES);
   }
 
   /** Opens an in-process client. Throws `RangeError` if the requested listener does not exist. */
@@ -95,7 +107,8 @@ export class LocalClients {
       random,
       network,
       tracing,
-      excerpt: (batch, limits) => excerpt(batch, { ...limits, maxRecordBytes }),
+      excerpt: (batch, limits) =>
+        excerpt(batch, { ...limits, maxRecordBytes: Math.max(maxRecordBytes, this.#acceptedBytes(limits.topic)) }),
       keepsNoRecords: options.keepsNoRecords,
       timeBudget,
       onOversized: this.#options.onOversized,

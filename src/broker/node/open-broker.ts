@@ -337,7 +337,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
 }
 
 function openLocalClients(
-  { config, clock, random, network, timeBudget, executor, loggers }: BrokerPorts,
+  { config, view, clock, random, network, timeBudget, executor, loggers }: BrokerPorts,
   { advertisedListeners, brokerClient, metadata }: Parts,
   apis: NodeApis,
   tracing: Tracing | undefined,
@@ -350,7 +350,8 @@ function openLocalClients(
     );
   const excerptFor = excerptsBy(executor, config.samsaMaxDecompressedBatchBytes);
   const topicIdOf = (topic: string) => metadata.image().topicsByName.get(topic)?.id;
-  const ports = { clock, random, network, timeBudget, tracing, excerptFor, onOversized, topicIdOf };
+  const maxMessageBytesOf = (topic: string) => view.logConfig(topic).maxMessageBytes;
+  const ports = { clock, random, network, timeBudget, tracing, excerptFor, onOversized, topicIdOf, maxMessageBytesOf };
   return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }
 

@@ -322,7 +322,7 @@ async function withMessages(
     };
   }
 
-  const wanted = { fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
+  const wanted = { topic, fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
   const isAborted = abortedTransactions === null ? undefined : abortedFilter(abortedTransactions);
   const bytes = await unpacker.uncompressed(stored, wanted, isAborted);
 

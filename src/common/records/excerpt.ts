@@ -27,6 +27,8 @@ const MAX_LEGACY_BYTES = 16 * 1024 ** 2;
 export const MAX_RECORD_BYTES = 8 * 1024 ** 2;
 
 export interface ExcerptLimits {
+  /** The batch's topic, if its own size limit may raise the client's. */
+  readonly topic?: string;
   readonly fromOffset: number;
   readonly maxRecords: number;
   /** The excerpt ends with the record that brings its records and headers to this number. Default: `MAX_OBJECTS`. */

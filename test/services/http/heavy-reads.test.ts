@@ -234,7 +234,7 @@ test('the record size limit applies to uncompressed records, and large batches a
   const connection = await http.connect();
   const run = vi.spyOn(http.broker.executor, 'run');
   onTestFinished(() => run.mockRestore());
-  for (const all of [[record('before'), record(Buffer.alloc(9e6)), record('after')], [record('x'.repeat(3e6))]]) {
+  for (const all of [[record('before'), record(Buffer.alloc(17e6)), record('after')], [record('x'.repeat(3e6))]]) {
     const topicData = [{ name: 't', partitionData: [{ index: 0, records: buildBatch(all) }] }];
     await connection.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
   }

@@ -5,6 +5,36 @@ import * as api from '../../support/apis.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { HTTP_NEVER_MS, NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { callOn, LONG_WAITS, startHttp } from './support.ts';
+import { Client } from './websocket-client.ts';
+
+const LARGE = 'x'.repeat(5_000_000);
+
+async function withLargeRecord(configs: Record<string, number>, compression: 'none' | 'gzip') {
+  const broker = await startBroker({ configs: { ...configs, 'http.listeners': 'http://127.0.0.1:0' } });
+  onTestFinished(() => broker.close());
+  await broker.createTopic('t', { numPartitions: 1, configs: { 'max.message.bytes': 6_000_000 } });
+  await broker.produce('t', { value: LARGE }, { compression });
+  return broker.httpUrl;
+}
+
+test.each(['none', 'gzip'] as const)(
+  'a record that its topic accepts can be exported, and read over a WebSocket, with compression %s',
+  async (compression) => {
+    const url = await withLargeRecord({}, compression);
+
+    const { body } = await callOn(url, 'GET', '/consume?topic=t&raw=true');
+    expect(body.messages[0].value === LARGE).toBe(true);
+    const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest`);
+    client.send({ type: 'permit', count: 1 });
+    const [frame] = await client.next();
+    expect(frame.value === LARGE).toBe(true);
+  },
+);
+
+test("a limit for reading that is set wins over the topic's limit", async () => {
+  const url = await withLargeRecord({ 'http.consume.max.record.bytes': 4_194_304 }, 'none');
+  expect((await callOn(url, 'GET', '/consume?topic=t')).status).toBe(413);
+});
 
 test('a record that is too large when decompressed is rejected with its offset, and adjacent records remain readable', async () => {
   const http = await startHttp({ 'http.consume.max.record.bytes': '100000' });

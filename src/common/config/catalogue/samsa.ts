@@ -46,7 +46,8 @@ export const samsaKeys = {
     type: 'INT',
     default: '4194304',
     valid: '[1024,...]',
-    description: 'The maximum uncompressed size of a record that is read over HTTP.',
+    description:
+      'The maximum uncompressed size of a record that is read over HTTP. If it is not set, a higher `max.message.bytes` of the topic applies, up to 16 MiB.',
   },
   'http.consume.max.records': {
     type: 'INT',
