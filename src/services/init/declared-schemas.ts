@@ -99,7 +99,7 @@ function isSame(state: RegistryState, saved: SavedChoice, declared: SavedChoice 
   if (declared.message !== undefined && !`.${saved.message}`.endsWith(`.${declared.message}`)) return false;
   if (!('files' in declared)) return saved.subject === declared.subject && saved.version === declared.version;
 
-  const stored = state.version(saved.subject, saved.version ?? 0);
+  const stored = state.versions(saved.subject).findLast(({ version }) => version === (saved.version ?? version));
   if (stored === undefined) return false;
   const { text, references } = sourceOf(state, stored);
   const texts = new Set([text, ...references.map((each) => each.text)]);

@@ -61,5 +61,9 @@ async function register(
     const { version } = await registry.register(cluster, { ...content, subject, owner, force: true, normalize: false });
     versions.set(name, { subject, version });
   }
-  return { ...versions.get(files.at(-1)!.name)!, message, framing };
+
+  // Follow later versions of the subject, unless the file has returned to an earlier one.
+  const { subject, version } = versions.get(files.at(-1)!.name)!;
+  const isLatest = versionOf(await registry.store.read(cluster), subject, LATEST, false).version === version;
+  return { subject, version: isLatest ? undefined : version, message, framing };
 }

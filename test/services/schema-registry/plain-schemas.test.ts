@@ -303,7 +303,7 @@ describe('a saved schema', () => {
     expect(await samsa(['consume', 't', '-e'])).toBe(`${ORDER_JSON}\nnot Protobuf\n{"text":"a"}\n`);
   });
 
-  test('follows the latest version of a subject, but keeps the version of a file', async () => {
+  test('follows the latest version of a subject, unless a file returns to an earlier one', async () => {
     await broker.produce('t', { value: '\x08\x01\x10\x02' });
     await ask('POST /subjects/s/versions', proto('message M { int32 a = 1; }'));
     await ask('PUT /config/t-value', { plainSchema: { subject: 's' } });
@@ -318,6 +318,16 @@ describe('a saved schema', () => {
       await samsa(['schema', 'use', 't', protoFile('m.proto', `message M { ${type} ${name} = 1; int32 b = 2; }`)]);
     }
     expect(await samsa(['consume', 't', '-e'])).toBe('{"x":1,"b":2}\n');
+  });
+
+  test('follows a new version of its file', async () => {
+    await broker.produce('t', { value: '\x08\x01\x10\x02' });
+    await samsa(['schema', 'use', 't', protoFile('m.proto', 'message M { int32 a = 1; }')]);
+    await ask(
+      'POST /subjects/t-value%2Fm.proto/versions',
+      proto('package shop; message M { int32 a = 1; int32 b = 2; }'),
+    );
+    expect(await samsa(['consume', 't', '-e'])).toBe('{"a":1,"b":2}\n');
   });
 
   test('ends with its subject, and then nothing is encoded', async () => {
