@@ -5,9 +5,9 @@ import { type RetryOptions, retrying } from '../api/retry.ts';
 import { checkSameTopic, describeTopic, type Partition } from '../api/topics.ts';
 import { count, counted } from '../format/numbers.ts';
 
-const PAGE = 1000;
-/** The default of `http.consume.max.records`. Lines are cheap, so the cost of each request would dominate. */
-const PAGE_OF_LINES = 10_000;
+/** The default of `http.consume.max.records`. With small pages, the cost of each request would dominate. */
+const PAGE = 10_000;
+const SMALL_PAGE = 1000;
 
 /** The part of a view that selects its messages. */
 type Selection = Pick<PageRequest, 'search' | 'partition' | 'since' | 'until'> & {
@@ -50,8 +50,8 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
   });
   const ranges = bounds.filter(({ start, end }) => start < end);
 
-  async function* pages<Item>(load: Load<Item>, offsetOf: (item: Item) => number, options: RetryOptions, size = PAGE) {
-    let max = size;
+  async function* pages<Item>(load: Load<Item>, offsetOf: (item: Item) => number, options: RetryOptions) {
+    let max = PAGE;
     for (const [done, { partition, start, end }] of ranges.entries()) {
       for (let next = start; next < end;) {
         // Without an offset, the broker looks up where the time range starts.
@@ -70,9 +70,9 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
           undecoded = page.undecoded ?? 0;
           next = page.more ? Math.min(end, Number(page.next.offset)) : end;
         } catch (failure) {
-          if (max > PAGE && failure instanceof ApiError && failure.status === 400) {
+          if (max > SMALL_PAGE && failure instanceof ApiError && failure.status === 400) {
             // The broker may have a lower limit.
-            max = PAGE;
+            max = SMALL_PAGE;
             continue;
           }
           const first = next;
@@ -95,7 +95,7 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
     },
     readLines(options) {
       const load: Load<Bytes> = (request, signal) => readLines(topic, { ...request, raw: true }, signal);
-      return pages(load, (line) => parseJson<Message>(line).offset, options, PAGE_OF_LINES);
+      return pages(load, (line) => parseJson<Message>(line).offset, options);
     },
   };
 }

@@ -6,17 +6,24 @@ import { allMatches, undecodedNote } from './all-matches.ts';
 import type { View } from './message-list.ts';
 import { openTransactionNote } from './open-transactions.ts';
 
-/** Reads all matches once, to count them and to find where they came from. */
+const BATCH_MESSAGES = 1000;
+
+/** Reads all matches, counts them, finds where they came from, and keeps them until they are sent. */
 export async function countMatches(topic: string, view: View, signal: AbortSignal, report: (status: string) => void) {
   const { read, partitions, topicId } = await allMatches(topic, view);
   const origins = new Set<string>();
   const returning = new Map<string, Returning>();
   let highestPartition = 0;
   const ids: string[] = [];
+  // Each has a list of messages as JSON. The browser can move blobs to disk, which it cannot do with objects.
+  const batches: Blob[] = [];
   let totalUndecoded = 0;
   const onRetry = ({ message }: Error): void => report(`Retrying: ${message}`);
   for await (const { messages, percent, undecoded } of read('raw', { signal, onRetry })) {
     totalUndecoded += undecoded;
+    for (let at = 0; at < messages.length; at += BATCH_MESSAGES) {
+      batches.push(new Blob([JSON.stringify(messages.slice(at, at + BATCH_MESSAGES))]));
+    }
     for (const origin of messages.map(originalTopicOf)) if (origin !== undefined) origins.add(origin);
     for (const message of messages) {
       highestPartition = Math.max(highestPartition, message.partition);
@@ -34,8 +41,9 @@ export async function countMatches(topic: string, view: View, signal: AbortSigna
   returning.delete(topic);
   const endNote = openTransactionNote('The redrive', partitions);
   return {
-    read,
+    batches,
     countedMs: Date.now(),
+    topic,
     topicId,
     ids,
     total,

@@ -1,6 +1,8 @@
 import { someOf } from '../../src/common/text/wording.ts';
 import { idOf, type Message } from '../api/messages.ts';
 import { planChanged } from '../api/plans.ts';
+import { retrying } from '../api/retry.ts';
+import { checkSameTopic } from '../api/topics.ts';
 import { count, counted } from '../format/numbers.ts';
 import { Copier, CopyError, type CopyOptions } from './copier.ts';
 import type { RedriveHistory } from './redrive-history.ts';
@@ -56,8 +58,9 @@ export class RedriveRun {
 
     try {
       showProgress();
-      for await (const { messages } of this.#matches.read('raw', options)) {
-        await this.#copy(messages, options);
+      await retrying(() => checkSameTopic(this.#matches.topic, this.#matches.topicId), options);
+      for (const batch of this.#matches.batches) {
+        await this.#copy(JSON.parse(await batch.text()), options);
         showProgress();
       }
     } catch (cause) {
@@ -113,16 +116,10 @@ export class RedriveRun {
 
   #omissions(): string[] {
     const { skipped } = this.#copier;
-    const sentences: string[] = [];
-    if (skipped.size > 0) {
-      const ids = someOf(skipped, MAX_LISTED_IDS);
-      sentences.push(`Skipped ${counted(skipped.size, 'rejected message')} (partition:offset): ${ids}.`);
-    }
-    const missing = this.remaining(this.#omitted);
-    if (missing > 0) {
-      sentences.push(`${counted(missing, 'message')} had been deleted in the meantime.`);
-    }
-    return sentences;
+    const ids = someOf(skipped, MAX_LISTED_IDS);
+    return skipped.size === 0
+      ? []
+      : [`Skipped ${counted(skipped.size, 'rejected message')} (partition:offset): ${ids}.`];
   }
 
   #duplicates(): string[] {
