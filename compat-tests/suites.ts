@@ -468,6 +468,11 @@ const features: Suites = {
     tier: 'gate',
     files: ['features/console/records.test.ts'],
   },
+  'console-plain-schemas': {
+    does: "the console sets a topic's plain schema, and Python's protobuf reads what it sends",
+    tier: 'gate',
+    files: ['features/console/plain-schemas.test.ts'],
+  },
   'console-dead-letters': {
     does: "the console shows a Spring dead letter in full, explains a search's results, and follows a search live",
     tier: 'nightly',

@@ -6,6 +6,7 @@ import { spaced } from '../format/acls.ts';
 import { counted } from '../format/numbers.ts';
 import { Checks } from '../parts/checks.tsx';
 import { PlanDialog } from '../parts/plan-dialog.tsx';
+import { useDraft } from '../parts/use-draft.ts';
 
 const HINT =
   'A producer needs write permission on its topic. A consumer needs read permission on its topic and its group.';
@@ -23,7 +24,7 @@ const OPERATIONS: Readonly<Record<Acl['resource'], readonly Acl['operation'][]>>
 
 /** Creates one ACL per selected operation. */
 export function NewAcls({ onClose }: { readonly onClose: () => void }) {
-  const [draft, setDraft] = useState<Omit<Acl, 'operation'>>({
+  const { draft, field } = useDraft<Omit<Acl, 'operation'>>({
     principal: '',
     permission: 'allow',
     resource: 'topic',
@@ -42,11 +43,6 @@ export function NewAcls({ onClose }: { readonly onClose: () => void }) {
   const acls = OPERATIONS[resource]
     .filter((operation) => isComplete && operations.includes(operation))
     .map((operation) => ({ ...whole, operation }));
-  const field = (name: keyof typeof draft) => ({
-    value: draft[name],
-    onChange: ({ currentTarget }: { readonly currentTarget: { readonly value: string } }) =>
-      setDraft({ ...draft, [name]: currentTarget.value }),
-  });
   return (
     <PlanDialog
       title="New ACL"

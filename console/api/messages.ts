@@ -1,6 +1,6 @@
 import { isOriginHeader, type Origin, originsOf } from '../../src/client/produce/dead-letter-origin.ts';
 import type { consumeQuery, page } from '../../src/services/http/open-api/consume.ts';
-import type { record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
+import type { producePreview, record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { fromBase64 } from '../format/hex.ts';
 import { splitList } from '../format/json-lines.ts';
@@ -12,6 +12,7 @@ import {
   getBytes,
   mayHaveRun,
   newKey,
+  post,
   postWithKey,
   propertiesOf,
 } from './request.ts';
@@ -58,6 +59,12 @@ export function readMessages(topic: string, request: PageRequest, signal?: Abort
   return get('consume', { query: { topic, decode: true, ...request }, signal });
 }
 
+/** Reads some recent messages, which show how the topic's producers write. Resolves with none if that fails. */
+export async function sampleOf(topic: string): Promise<readonly Message[]> {
+  const page = await readMessages(topic, { order: 'newest', max: 20, oversized: 'skip' }).catch(() => undefined);
+  return page?.messages ?? [];
+}
+
 export type PageOf<Item> = Omit<Page, 'messages'> & { readonly messages: readonly Item[] };
 
 /** Like `readMessages`, but returns each message as a line of JSON. */
@@ -99,6 +106,7 @@ export async function withHeadersInOrder(message: Message): Promise<Message> {
 
 export type SchemaChoice = FromSchema<typeof schemaChoice>;
 type NewMessage = FromSchema<typeof record> & Partial<Record<'keySchema' | 'valueSchema', SchemaChoice | undefined>>;
+export type UsedSchema = NonNullable<Message['valueSchema']>;
 export type WrittenOffset = FromSchema<typeof writtenOffsets>['offsets'][number];
 
 interface SentMessage extends WrittenOffset {
@@ -142,6 +150,11 @@ export async function produce(topic: string, message: NewMessage, partitioner?: 
     );
   }
   return { ...written, mayBeDuplicate: earlierKey !== undefined && !isRecognized };
+}
+
+/** Asks which schemas and which partition `produce` would use. */
+export function previewProduce(topic: string, message: NewMessage, partitioner?: Partitioner) {
+  return post<FromSchema<typeof producePreview>>('produce', { topic, partitioner, ...message, preview: true });
 }
 
 /** The default partitioners of the two most common client families, as options of a select. */

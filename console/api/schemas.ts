@@ -1,4 +1,5 @@
 /** Client for the Confluent-compatible schema registry API. */
+import type { SchemaChoice } from './messages.ts';
 import { ApiError, get, post, put } from './request.ts';
 
 export interface Reference {
@@ -56,17 +57,25 @@ export async function readCompatibility(subject: string, signal?: AbortSignal): 
   return (await get<{ compatibilityLevel: string }>(`config/${segmentOf(subject)}`, options)).compatibilityLevel;
 }
 
-export interface PlainSchema {
-  readonly subject: string;
-  readonly version?: number;
-  readonly message?: string;
-}
+export type PlainSchema = Pick<SchemaChoice, 'version' | 'message' | 'framing'> & { readonly subject: string };
 
 /** Reads the schema of the keys or values without a schema ID. Resolves with null if there is none to be had. */
 export async function readPlainSchema(subject: string, signal?: AbortSignal): Promise<PlainSchema | null> {
   const options = { query: { defaultToGlobal: true }, signal };
   const config = await get<{ plainSchema?: PlainSchema }>(`config/${segmentOf(subject)}`, options).catch(() => null);
   return config?.plainSchema ?? null;
+}
+
+/** Reads a topic's plain schemas, by the subject whose setting they are. */
+export async function readPlainSchemas(topic: string, signal?: AbortSignal): Promise<Record<string, PlainSchema>> {
+  const subjects = [`${topic}-key`, `${topic}-value`];
+  const saved = await Promise.all(subjects.map((subject) => readPlainSchema(subject, signal)));
+  return Object.fromEntries(saved.flatMap((schema, at) => (schema === null ? [] : [[subjects[at], schema]])));
+}
+
+/** @param plainSchema null removes it */
+export function setPlainSchema(subject: string, plainSchema: PlainSchema | null): Promise<unknown> {
+  return put(`config/${segmentOf(subject)}`, { plainSchema });
 }
 
 export function setCompatibility(subject: string, compatibility: string): Promise<unknown> {

@@ -1,4 +1,5 @@
 /** Helpers that present the schema registry's compatibility levels, schemas and error messages in readable form. */
+import type { UsedSchema } from '../api/messages.ts';
 import type { Reference } from '../api/schemas.ts';
 import { indented, isJsonDocument } from './json-text.ts';
 
@@ -6,6 +7,12 @@ export const FORMATS: Readonly<Record<string, string>> = { AVRO: 'Avro', PROTOBU
 
 export function formatName(type = 'AVRO'): string {
   return FORMATS[type] ?? type;
+}
+
+/** Describes the bytes of a key or value, such as "Avro · ID 7". */
+export function encodingOf({ type, id, plain, framing }: UsedSchema): string {
+  const parts = [formatName(type), plain ? 'no schema ID' : `ID ${id}`, framing !== 'none' && framing];
+  return parts.filter(Boolean).join(' · ');
 }
 
 /** What each compatibility level guarantees. */

@@ -1,14 +1,14 @@
 /** A two-step dialog in which the user first checks a schema's compatibility and then registers it. */
 
 import { NativeSelect, Textarea, TextInput } from '@mantine/core';
-import { type ChangeEvent, useState } from 'react';
 import { reasonsOf } from '../../src/services/schema-registry/reasons.ts';
-import { checkSchema, type NewSchema, registerSchema, type SchemaVersion } from '../api/schemas.ts';
+import { checkSchema, type NewSchema, readPlainSchema, registerSchema, type SchemaVersion } from '../api/schemas.ts';
 import { go } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
-import { FORMATS, formatReferences, parseReferences, schemaText } from '../format/schemas.ts';
+import { FORMATS, formatReferences, parseReferences, schemaText, topicOf } from '../format/schemas.ts';
 import { DraftModal } from '../parts/draft-modal.tsx';
 import { Form } from '../parts/form.tsx';
+import { useDraft } from '../parts/use-draft.ts';
 import { usePreview } from '../parts/use-preview.ts';
 import { SchemaDiff } from './schema-text.tsx';
 
@@ -17,11 +17,25 @@ interface RegisterSchemaProps {
   readonly subject?: string;
   /** The existing version that the form is prefilled with. If this is set, the user cannot change the subject. */
   readonly latest?: SchemaVersion;
+  /** Resolves with true to stay on the page. Otherwise the subject's page opens. */
+  readonly onRegistered?: (subject: string) => Promise<boolean>;
   readonly onClose: () => void;
 }
 
-export function RegisterSchema({ subject = '', latest, onClose }: RegisterSchemaProps) {
-  const [draft, setDraft] = useState({
+/** Warns if the subject belongs to a topic whose plain schema does not follow it. */
+async function warnIfUnused(subject: string, version: number): Promise<void> {
+  // The files of a topic have subjects such as `orders-value/order.proto`.
+  const [scope = ''] = subject.split('/');
+  const topic = topicOf(scope);
+  const plain = topic === undefined ? null : await readPlainSchema(scope);
+  if (plain === null || (plain.subject === subject && (plain.version ?? version) === version)) return;
+  notify(
+    `${topic} still uses ${plain.version === undefined ? '' : `version ${plain.version} of `}${plain.subject}. Change that on its Schemas tab`,
+  );
+}
+
+export function RegisterSchema({ subject = '', latest, onRegistered, onClose }: RegisterSchemaProps) {
+  const { draft, field } = useDraft({
     subject: latest?.subject ?? subject,
     schemaType: latest?.schemaType ?? 'AVRO',
     schema: schemaText(latest?.schema ?? ''),
@@ -38,14 +52,11 @@ export function RegisterSchema({ subject = '', latest, onClose }: RegisterSchema
   const register = async (): Promise<void> => {
     const { id, version } = await registerSchema(name, schemaOf());
     notify(`The schema is version ${version} of ${name}, with ID ${id}`);
+    await warnIfUnused(name, version);
+    const stays = await onRegistered?.(name);
     onClose();
-    go(['schemas', name], { version });
+    if (!stays) go(['schemas', name], { version });
   };
-  const field = (key: keyof typeof draft) => ({
-    value: draft[key],
-    onChange: ({ currentTarget }: ChangeEvent<HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement>) =>
-      setDraft({ ...draft, [key]: currentTarget.value }),
-  });
   const required = { required: true, withAsterisk: false, 'data-autofocus': true };
   const title = latest === undefined ? 'New schema' : `New version of ${latest.subject}`;
   return (

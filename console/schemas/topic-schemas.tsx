@@ -1,67 +1,107 @@
 import { Button } from '@mantine/core';
 import { useState } from 'react';
-import { listLatest, readPlainSchema, readSchema } from '../api/schemas.ts';
+import { sampleOf } from '../api/messages.ts';
+import { listLatest, type PlainSchema, readPlainSchemas, type SchemaVersion } from '../api/schemas.ts';
 import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
 import { useLoaded } from '../app/use-loaded.ts';
 import { formatName } from '../format/schemas.ts';
 import { Failure } from '../parts/failure.tsx';
+import { Definition } from '../topic/schema.tsx';
+import { EditPlainSchema } from './edit-plain-schema.tsx';
 import { RegisterSchema } from './register-schema.tsx';
 import { SchemaText } from './schema-text.tsx';
 
-/** A topic's Schemas tab: the latest schemas of its values and keys. */
+/** A topic's Schemas tab: the schemas of its values and keys. */
 export function TopicSchemas({ topic }: { readonly topic: string }) {
-  const { data, failure, reload } = useLoaded(`schemas of ${topic}`, (signal) => listLatest(signal, `${topic}-`));
-  const [registering, setRegistering] = useState<string>();
+  const { data, failure, reload } = useLoaded(`schemas of ${topic}`, (signal) =>
+    Promise.all([listLatest(signal, `${topic}-`), readPlainSchemas(topic, signal)]),
+  );
   if (failure !== undefined) return <Failure failure={failure} retry={reload} />;
   if (data === undefined) return null;
+  const [registered, saved] = data;
   return (
     <div className="topic-schemas">
-      {Object.entries({ Value: `${topic}-value`, Key: `${topic}-key` }).map(([title, subject]) => {
-        const latest = data.find((each) => each.subject === subject);
-        return (
-          <section key={title}>
-            <div className="bar wraps">
-              <h2>{title}</h2>
-              {latest !== undefined && <a href={href(['schemas', subject])}>{subject}</a>}
-              <span className="muted">
-                {latest === undefined
-                  ? `No schema is registered as ${subject}.`
-                  : `${formatName(latest.schemaType)}, version ${latest.version}`}
-              </span>
-            </div>
-            {latest !== undefined && <SchemaText schema={latest.schema} />}
-            <PlainSchema scope={subject} />
-            {latest === undefined && canWrite && (
-              <Button variant="default" onClick={() => setRegistering(subject)}>
-                Register a {title.toLowerCase()} schema
-              </Button>
-            )}
-          </section>
-        );
-      })}
-      {registering !== undefined && <RegisterSchema subject={registering} onClose={() => setRegistering(undefined)} />}
+      <PartSchemas topic={topic} part="value" registered={registered} saved={saved} onChange={reload} />
+      <PartSchemas topic={topic} part="key" registered={registered} saved={saved} onChange={reload} />
     </div>
   );
 }
 
-/** The schema that `samsa schema use` has saved for data without a schema ID, if any. */
-function PlainSchema({ scope }: { readonly scope: string }) {
-  const { data } = useLoaded(`plain schema text of ${scope}`, async (signal) => {
-    const plain = await readPlainSchema(scope, signal);
-    return plain && { ...(await readSchema(plain.subject, plain.version, signal)), message: plain.message };
-  });
-  if (!data) return null;
-  const { subject, version, message, schema } = data;
+interface PartSchemasProps {
+  readonly topic: string;
+  readonly part: 'key' | 'value';
+  readonly registered: readonly SchemaVersion[];
+  readonly saved: Readonly<Record<string, PlainSchema>>;
+  readonly onChange: () => void;
+}
+
+function PartSchemas({ topic, part, registered, saved, onChange }: PartSchemasProps) {
+  const scope = `${topic}-${part}`;
+  const latest = registered.find((each) => each.subject === scope);
+  const plain = saved[scope];
+  const [isRegistering, setRegistering] = useState(false);
+  const [edited, setEdited] = useState<PlainSchema>();
+
+  // Registering is not enough if the topic's producers write no ID. Its messages show whether they do.
+  const offerAsPlain = async (subject: string): Promise<boolean> => {
+    const lacksId = (await sampleOf(topic)).some((each) => each[part] && !each[`${part}Schema`] && !each.decodeError);
+    if (!lacksId && !plain) return false;
+    onChange();
+    setEdited({ subject });
+    return true;
+  };
+
   return (
-    <>
+    <section>
       <div className="bar wraps">
-        <a href={href(['schemas', subject], { version })}>{subject}</a>
+        <h2>{part === 'key' ? 'Key' : 'Value'}</h2>
+        {latest !== undefined && <a href={href(['schemas', scope])}>{scope}</a>}
         <span className="muted">
-          Version {version}, used without a schema ID{message !== undefined && ` as ${message}`}
+          {latest === undefined
+            ? `No schema is registered as ${scope}.`
+            : `${formatName(latest.schemaType)}, version ${latest.version}`}
         </span>
       </div>
-      <SchemaText schema={schema} />
+      {latest !== undefined && plain?.subject !== scope && <SchemaText schema={latest.schema} />}
+      {plain && <SavedSchema plain={plain} />}
+      {canWrite && (
+        <div className="bar wraps">
+          {latest === undefined && (
+            <Button variant="default" onClick={() => setRegistering(true)}>
+              Register a {part} schema
+            </Button>
+          )}
+          <Button variant="default" onClick={() => setEdited(plain ?? { subject: latest?.subject ?? '' })}>
+            {plain === undefined ? 'Set a' : 'Change or remove the'} plain {part} schema
+          </Button>
+        </div>
+      )}
+      {isRegistering && (
+        <RegisterSchema subject={scope} onRegistered={offerAsPlain} onClose={() => setRegistering(false)} />
+      )}
+      {edited !== undefined && (
+        <EditPlainSchema
+          topic={topic}
+          part={part}
+          initial={edited}
+          onSaved={onChange}
+          onClose={() => setEdited(undefined)}
+        />
+      )}
+    </section>
+  );
+}
+
+function SavedSchema({ plain: { subject, version, message, framing } }: { readonly plain: PlainSchema }) {
+  return (
+    <>
+      <p className="muted wraps">
+        {version === undefined ? 'The latest version' : `Version ${version}`} of {subject}, used without a schema ID
+        {message !== undefined && ` as ${message}`}
+        {framing !== undefined && `, with the framing ${framing}`}
+      </p>
+      <Definition subject={subject} version={version} />
     </>
   );
 }

@@ -1,5 +1,5 @@
 /** Reads all messages of a view in offset order, one page at a time, for an export or a redrive (ADR 0261). */
-import { type Message, type PageOf, type PageRequest, readLines, readMessages } from '../api/messages.ts';
+import { idOf, type Message, type PageOf, type PageRequest, readLines, readMessages } from '../api/messages.ts';
 import { ApiError, type Bytes, parseJson } from '../api/request.ts';
 import { type RetryOptions, retrying } from '../api/retry.ts';
 import { checkSameTopic, describeTopic, type Partition } from '../api/topics.ts';
@@ -20,8 +20,6 @@ export interface Page<Item> {
   readonly percent: number;
   /** Describes the offsets that were deleted before they could be read, if any. */
   readonly deleted: string | undefined;
-  /** The number of messages that the search could not decode. */
-  readonly undecoded: number;
 }
 
 interface Matches {
@@ -32,7 +30,11 @@ interface Matches {
   readonly read: (form: 'raw' | 'decoded', options: RetryOptions) => AsyncGenerator<Page<Message>>;
   /** Like a raw `read`, but returns each message as a line of JSON. */
   readonly readLines: (options: RetryOptions) => AsyncGenerator<Page<Bytes>>;
+  /** Reports the messages so far that could not be decoded, if any. */
+  readonly warning: () => string | undefined;
 }
+
+type FirstUndecoded = PageOf<unknown>['firstUndecoded'];
 
 /** Reads a page in which the messages have some form. */
 type Load<Item> = (request: PageRequest, signal: AbortSignal) => Promise<PageOf<Item>>;
@@ -50,6 +52,9 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
   });
   const ranges = bounds.filter(({ start, end }) => start < end);
 
+  let undecoded = 0;
+  let firstUndecoded: FirstUndecoded;
+
   async function* pages<Item>(load: Load<Item>, offsetOf: (item: Item) => number, options: RetryOptions) {
     let max = PAGE;
     for (const [done, { partition, start, end }] of ranges.entries()) {
@@ -59,7 +64,6 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
         const request = { ...position, partition, search, since, until, max };
         let messages: readonly Item[] = [];
         let deleted: string | undefined;
-        let undecoded = 0;
         try {
           // Checking afterwards proves that the page, or its failure, came from the same topic.
           const attempt = () =>
@@ -67,7 +71,8 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
           const page = await retrying(attempt, options);
           const isPastEnd = Number(page.next.offset) > end;
           messages = isPastEnd ? page.messages.filter((message) => offsetOf(message) < end) : page.messages;
-          undecoded = page.undecoded ?? 0;
+          undecoded += page.undecoded ?? 0;
+          firstUndecoded ??= page.firstUndecoded;
           next = page.more ? Math.min(end, Number(page.next.offset)) : end;
         } catch (failure) {
           if (max > SMALL_PAGE && failure instanceof ApiError && failure.status === 400) {
@@ -81,7 +86,7 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
         }
 
         const fraction = (next - start) / (end - start);
-        yield { messages, deleted, undecoded, percent: Math.floor((100 * (done + fraction)) / ranges.length) };
+        yield { messages, deleted, percent: Math.floor((100 * (done + fraction)) / ranges.length) };
       }
     }
   }
@@ -89,6 +94,7 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
   return {
     topicId: details.topicId,
     partitions,
+    warning: () => undecodedNote(undecoded, firstUndecoded, search ? ', so the search results may be incomplete' : ''),
     read(form, options) {
       const load: Load<Message> = (request, signal) => readMessages(topic, { ...request, raw: form === 'raw' }, signal);
       return pages(load, (message) => message.offset, options);
@@ -100,12 +106,10 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
   };
 }
 
-/** Warns that the matches are unreliable, or returns undefined if the search could decode all messages. */
-export function undecodedNote(undecoded: number): string | undefined {
-  if (undecoded === 0) {
-    return undefined;
-  }
-  return `${counted(undecoded, 'message')} could not be decoded, so the search results may be incomplete.`;
+export function undecodedNote(undecoded: number, first: FirstUndecoded, consequence = ''): string | undefined {
+  if (undecoded === 0) return undefined;
+  const reason = first === undefined ? '' : ` In message ${idOf(first)}, ${first.detail.replace(/\.$/, '')}.`;
+  return `${counted(undecoded, 'message')} could not be decoded${consequence}.${reason}`;
 }
 
 /** Fails if the partition ends too early, because a new leader's high watermark can briefly lag behind the old one's. */

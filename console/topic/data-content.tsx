@@ -3,7 +3,7 @@ import type { Data, Message } from '../api/messages.ts';
 import { fromBase64, hexDump } from '../format/hex.ts';
 import { indented, isJsonDocument, type Token } from '../format/json-text.ts';
 import { bytes } from '../format/numbers.ts';
-import { formatName } from '../format/schemas.ts';
+import { encodingOf } from '../format/schemas.ts';
 import { CopyButton } from '../parts/copy-button.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { Schema } from './schema.tsx';
@@ -26,8 +26,7 @@ interface DataContentProps {
 /** Shows a key or value in full: JSON is indented, and bytes appear as a hex dump. */
 export function DataContent({ label, data, schema }: DataContentProps) {
   const { kind, size, text, tokens } = useMemo(() => presented(data), [data]);
-  const id = schema?.plain === true ? 'no schema ID' : `ID ${schema?.id}`;
-  const about = schema === undefined ? `${kind} · ${bytes(size)}` : `${formatName(schema.type)} · ${id}`;
+  const about = schema === undefined ? `${kind} · ${bytes(size)}` : encodingOf(schema);
   return (
     <section className="data" aria-label={label}>
       <header>

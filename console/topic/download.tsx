@@ -5,7 +5,7 @@ import { canWrite } from '../app/mode.ts';
 import { csv, FORMULA_NOTE, hasFormula } from '../format/export.ts';
 import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
-import { allMatches, type Page, undecodedNote } from './all-matches.ts';
+import { allMatches, type Page } from './all-matches.ts';
 import type { View } from './message-list.ts';
 import { openTransactionNote } from './open-transactions.ts';
 import { Redrive } from './redrive.tsx';
@@ -34,18 +34,16 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
     setNote('');
     setProgress('Exporting');
     try {
-      const { read, readLines, partitions } = await allMatches(topic, view);
+      const { read, readLines, partitions, warning } = await allMatches(topic, view);
       // The browser can move blobs to disk, which it cannot do with strings.
       const parts: Blob[] = [];
       const gaps: string[] = [];
       let found = 0;
-      let totalUndecoded = 0;
       let isGuarded = false;
       const onRetry = ({ message }: Error): void => setProgress(`Retrying: ${message}`);
-      const add = (content: BlobPart[], { messages, percent, deleted, undecoded }: Page<unknown>): void => {
+      const add = (content: BlobPart[], { messages, percent, deleted }: Page<unknown>): void => {
         parts.push(new Blob(content));
         found += messages.length;
-        totalUndecoded += undecoded;
         if (deleted !== undefined) {
           gaps.push(deleted);
         }
@@ -63,12 +61,7 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
 
       save(`${topic}.${extension}`, parts);
       const gapNote = gaps.length > 0 && `Messages were deleted before the export reached them: ${someOf(gaps)}.`;
-      const notes = [
-        openTransactionNote('The export', partitions),
-        gapNote,
-        undecodedNote(totalUndecoded),
-        isGuarded && FORMULA_NOTE,
-      ];
+      const notes = [openTransactionNote('The export', partitions), gapNote, warning(), isGuarded && FORMULA_NOTE];
       setNote(notes.filter(Boolean).join(' '));
     } catch (cause) {
       if (!signal.aborted && cause instanceof Error) setFailure(cause);

@@ -16,7 +16,9 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
   const { messages, isLoading, isLive, more, searched, undecoded, failure, end, skipped, endNote, oversized } = state;
   if (failure !== undefined || (skipped.length > 0 && end === undefined)) return null;
   if (view.search !== '') {
-    const total = messagesToSearch(view, topic);
+    const known = messagesToSearch(view, topic);
+    // The live tail can be ahead of the topic's last description.
+    const total = known && Math.max(known, searched);
     const isDone = !isLoading && !more;
     const isComplete = isDone && skipped.length === 0 && oversized.length === 0 && endNote === undefined;
     const progress = isDone || total === undefined ? count(searched) : `${count(searched)} of ${count(total)}`;

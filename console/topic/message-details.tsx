@@ -64,6 +64,7 @@ export function MessageDetails({ message, binary, onPrevious, onNext, onSendAgai
       <p className="muted">
         Partition {partition} · {dayOf(timestamp)} {clockTime(timestamp)} · <code>{isoTime(timestamp)}</code>
       </p>
+      {message.decodeError !== undefined && <p className="alarm warning">Not decoded: {message.decodeError}</p>}
       <DataContent key={`key ${offset}`} label="Key" data={key} schema={message.keySchema} />
       <MessageHeaders key={`headers ${partition}:${offset}`} message={message} />
       <DataContent key={`value ${offset}`} label="Value" data={value} schema={message.valueSchema} />

@@ -9,6 +9,7 @@ import {
   type Position,
   readMessages,
 } from '../api/messages.ts';
+import { readPlainSchemas } from '../api/schemas.ts';
 import { describeTopic, type Partition, type TopicDetails } from '../api/topics.ts';
 import { firstOffset, formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts';
 import { followSearch, followTopic, type NewMessages } from './live-tail.ts';
@@ -18,6 +19,8 @@ const PAGE = 50;
 /** The maximum number and total size of the messages that the list keeps during a live tail. */
 const MAX_LIVE_MESSAGES = 500;
 const MAX_LIVE_CHARACTERS = 20_000_000;
+/** The live tail does not wait longer for a registry that has no leader. */
+const SCHEMAS_TIMEOUT_MS = 2000;
 
 export interface View {
   readonly order: 'newest' | 'oldest';
@@ -42,6 +45,7 @@ export interface ListState {
   readonly searched: number;
   /** How many of them could not be decoded. */
   readonly undecoded: number;
+  readonly firstUndecoded: Page['firstUndecoded'];
   /** Likely mistakes in the search. */
   readonly hints: readonly string[];
   /** The messages that were too large to list or search. */
@@ -63,6 +67,7 @@ const EMPTY: ListState = {
   more: false,
   searched: 0,
   undecoded: 0,
+  firstUndecoded: undefined,
   hints: [],
   oversized: [],
   failure: undefined,
@@ -82,7 +87,7 @@ export class MessageList {
   /** Unlike `isLive`, this stays true if the live tail fails, as it does when the topic is deleted. */
   #wantsLive = false;
   /** The topic as it was when the list was loaded. */
-  #loaded: { readonly topicId: string; readonly partitions: number } | undefined;
+  #loaded: { readonly topicId: string; readonly partitions: number; readonly schemas: string } | undefined;
 
   constructor(topic: string, view: View) {
     this.#topic = topic;
@@ -106,11 +111,19 @@ export class MessageList {
     return this.#open(true);
   }
 
-  /** Reloads the list if the topic has been recreated, or if the live tail would miss an added partition. */
+  /** Reloads the list if the topic has been recreated, or if the live tail would miss an added partition or schema. */
   async keepUpWith({ topicId, partitions }: TopicDetails): Promise<void> {
     if (this.#loaded === undefined) return;
     const hasGrown = this.#view.partition === undefined && partitions.length > this.#loaded.partitions;
-    if (topicId !== this.#loaded.topicId || (hasGrown && this.#wantsLive)) await this.#open(this.#wantsLive);
+    if (topicId !== this.#loaded.topicId || (hasGrown && this.#wantsLive)) return this.#open(this.#wantsLive);
+
+    const hasOtherSchemas = this.#unfollow !== undefined && (await this.#plainSchemas()) !== this.#loaded.schemas;
+    // The list may have been closed meanwhile.
+    if (hasOtherSchemas && this.#unfollow !== undefined) await this.#open(true);
+  }
+
+  async #plainSchemas(): Promise<string> {
+    return JSON.stringify(await readPlainSchemas(this.#topic, AbortSignal.timeout(SCHEMAS_TIMEOUT_MS)));
   }
 
   async #open(isLive: boolean): Promise<void> {
@@ -121,8 +134,9 @@ export class MessageList {
     const { partition, order } = this.#view;
     this.#set({ isLoading: true, isLive: false, searched: 0, undecoded: 0, hints: [], failure: undefined });
     try {
+      const schemas = isLive ? await this.#plainSchemas() : '';
       const { topicId, partitions } = await describeTopic(this.#topic, signal);
-      this.#loaded = { topicId, partitions: partitions.length };
+      this.#loaded = { topicId, partitions: partitions.length, schemas };
       if (topicId !== this.#state.topicId) this.#set({ topicId, messages: [] });
       const shown = partitions.filter((each) => partition === undefined || each.partition === partition);
       const end = new Map(
@@ -260,7 +274,13 @@ export class MessageList {
 
     const { partition, offset } = this.#next;
     const below = partition === undefined ? parseOffsets(String(offset)) : new Map([[partition, Number(offset)]]);
-    for (const [of, end] of offsets) below.set(of, end);
+    let { searched } = this.#state;
+    for (const [of, end] of offsets) {
+      // These offsets will be searched again.
+      searched -= end - (below.get(of) ?? end);
+      below.set(of, end);
+    }
+    this.#set({ searched: Math.max(0, searched) });
     this.#next = { ...this.#next, offset: partition === undefined ? formatOffsets(below) : below.get(partition)! };
   }
 
@@ -274,7 +294,7 @@ export class MessageList {
   }
 }
 
-type Progress = Pick<ListState, 'searched' | 'undecoded' | 'hints' | 'oversized'>;
+type Progress = Pick<ListState, 'searched' | 'undecoded' | 'firstUndecoded' | 'hints' | 'oversized'>;
 
 function progressAfter(topic: string, before: Progress, page: Page): Progress {
   const { searched = 0, undecoded = 0, hints = [], oversized = [] } = page;
@@ -285,6 +305,7 @@ function progressAfter(topic: string, before: Progress, page: Page): Progress {
   return {
     searched: before.searched + searched,
     undecoded: before.undecoded + undecoded,
+    firstUndecoded: before.firstUndecoded ?? page.firstUndecoded,
     hints: [...new Set([...aboutSchema, ...(before.searched === 0 ? hints : common)])],
     oversized: withOversized(before, oversized),
   };

@@ -1,16 +1,19 @@
 /** A topic's Messages tab: the toolbar, the list and the details panel. */
 import { Button } from '@mantine/core';
-import { useEffect, useLayoutEffect, useMemo, useSyncExternalStore } from 'react';
+import { type ReactNode, useEffect, useLayoutEffect, useMemo, useSyncExternalStore } from 'react';
 import { someOf } from '../../src/common/text/wording.ts';
 import { idOf, type Message, type Oversized } from '../api/messages.ts';
 import type { TopicDetails } from '../api/topics.ts';
+import { canWrite } from '../app/mode.ts';
+import { href } from '../app/navigation.ts';
 import { areBinary } from '../format/binary.ts';
 import { Failure } from '../parts/failure.tsx';
+import { undecodedNote } from './all-matches.ts';
 import { Download } from './download.tsx';
 import { ListEnd } from './list-end.tsx';
 import { MessageDetails } from './message-details.tsx';
-import { MessageList } from './message-list.ts';
-import { MessageTable } from './message-table.tsx';
+import { type ListState, MessageList } from './message-list.ts';
+import { type Binary, MessageTable } from './message-table.tsx';
 import { Toolbar } from './toolbar.tsx';
 import { closeMessage, openMessage, useOpenMessage } from './use-open-message.ts';
 import { useChoice, useView } from './use-view.ts';
@@ -70,16 +73,11 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
           isEmpty={messages.length === 0 && !state.isLoading && !state.more}
         />
       </Toolbar>
-      {state.endNote !== undefined && !state.isLive && (
-        <p className="alarm warning list-note" role="status">
-          {state.endNote}
-        </p>
-      )}
+      {state.endNote !== undefined && !state.isLive && <Warning>{state.endNote}</Warning>}
       {state.hints.map((hint) => (
-        <p key={hint} className="alarm warning list-note" role="status">
-          {hint}
-        </p>
+        <Warning key={hint}>{hint}</Warning>
       ))}
+      <Undecoded topic={topic} state={state} binary={binary} />
       <TooLarge topic={topic} messages={state.oversized} />
       <Skipped partitions={state.skipped} details={details} onReload={load} />
       <div className={selected === undefined ? 'messages' : 'messages with-details'}>
@@ -111,14 +109,50 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
   );
 }
 
+function Warning({ children }: { readonly children: ReactNode }) {
+  return (
+    <p className="alarm warning list-note" role="status">
+      {children}
+    </p>
+  );
+}
+
+interface UndecodedProps {
+  readonly topic: string;
+  readonly state: ListState;
+  readonly binary: Binary;
+}
+
+/** Says why messages are not decoded, and leads to the place where their schema is set. */
+function Undecoded({ topic, state, binary }: UndecodedProps) {
+  // The live tail has no pages, so it reports only with each message.
+  const listed = state.messages.filter(({ decodeError }) => decodeError !== undefined);
+  const first = state.firstUndecoded ?? (listed[0] && { ...listed[0], detail: listed[0].decodeError! });
+  const schemas = href(['topics', topic, 'schemas']);
+  if (first !== undefined) {
+    return (
+      <Warning>
+        {undecodedNote(Math.max(state.undecoded, listed.length), first)} <a href={schemas}>Check the schemas</a>
+      </Warning>
+    );
+  }
+  if (!canWrite || !(binary.values || binary.keys)) return null;
+  return (
+    <p className="muted list-note">
+      If the binary {binary.values ? 'values' : 'keys'} are Protobuf or Avro, <a href={schemas}>set their schema</a> to
+      read them.
+    </p>
+  );
+}
+
 function TooLarge({ topic, messages }: { readonly topic: string; readonly messages: readonly Oversized[] }) {
   const [first] = messages;
   if (first === undefined) return null;
   return (
-    <p className="alarm warning list-note" role="status">
+    <Warning>
       Too large to list or search (partition:offset): {someOf(messages.map(idOf))}. To read such a message, run{' '}
       <code>{`samsa consume ${topic} -p ${first.partition} -o ${first.offset} -c 1`}</code>.
-    </p>
+    </Warning>
   );
 }
 

@@ -2,7 +2,7 @@
 import { getOrInsert } from '../../src/common/collections/get-or-insert.ts';
 import { idOf, type Message, messageOrigins, originalTopicOf, PARTITIONERS, type Placement } from '../api/messages.ts';
 import { count, counted } from '../format/numbers.ts';
-import { allMatches, undecodedNote } from './all-matches.ts';
+import { allMatches } from './all-matches.ts';
 import type { View } from './message-list.ts';
 import { openTransactionNote } from './open-transactions.ts';
 
@@ -10,17 +10,15 @@ const BATCH_MESSAGES = 1000;
 
 /** Reads all matches, counts them, finds where they came from, and keeps them until they are sent. */
 export async function countMatches(topic: string, view: View, signal: AbortSignal, report: (status: string) => void) {
-  const { read, partitions, topicId } = await allMatches(topic, view);
+  const { read, partitions, topicId, warning } = await allMatches(topic, view);
   const origins = new Set<string>();
   const returning = new Map<string, Returning>();
   let highestPartition = 0;
   const ids: string[] = [];
   // Each has a list of messages as JSON. The browser can move blobs to disk, which it cannot do with objects.
   const batches: Blob[] = [];
-  let totalUndecoded = 0;
   const onRetry = ({ message }: Error): void => report(`Retrying: ${message}`);
-  for await (const { messages, percent, undecoded } of read('raw', { signal, onRetry })) {
-    totalUndecoded += undecoded;
+  for await (const { messages, percent } of read('raw', { signal, onRetry })) {
     for (let at = 0; at < messages.length; at += BATCH_MESSAGES) {
       batches.push(new Blob([JSON.stringify(messages.slice(at, at + BATCH_MESSAGES))]));
     }
@@ -51,7 +49,7 @@ export async function countMatches(topic: string, view: View, signal: AbortSigna
     returning,
     highestPartition,
     endNote,
-    searchNote: undecodedNote(totalUndecoded),
+    searchNote: warning(),
   };
 }
 

@@ -7,8 +7,8 @@ import { SchemaText } from '../schemas/schema-text.tsx';
 
 interface SchemaProps {
   readonly subject: string;
-  /** The schema version to show. Defaults to the latest version. */
-  readonly version?: number | undefined;
+  /** Default: the latest. */
+  readonly version: number | undefined;
 }
 
 /** Shows a schema's subject and version, and its definition when expanded. */
@@ -17,14 +17,14 @@ export function Schema({ subject, version }: SchemaProps) {
   return (
     <details className="schema" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
-        Schema <VisibleText text={subject} />, {version === undefined ? 'latest version' : `version ${version}`}
+        Schema <VisibleText text={subject} />, version {version}
       </summary>
       {isOpen && <Definition subject={subject} version={version} />}
     </details>
   );
 }
 
-function Definition({ subject, version }: SchemaProps) {
+export function Definition({ subject, version }: SchemaProps) {
   const { data, failure } = useLoaded(`schema ${version} ${subject}`, (signal) => readSchema(subject, version, signal));
   if (data === undefined) return <p className="muted">{failure?.message ?? 'Loading…'}</p>;
   return (

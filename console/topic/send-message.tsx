@@ -1,5 +1,5 @@
 import { ActionIcon, Button, NativeSelect, Textarea, TextInput } from '@mantine/core';
-import { type ChangeEvent, useState } from 'react';
+import { type ChangeEvent, useRef, useState } from 'react';
 import {
   type Data,
   type Header,
@@ -8,17 +8,20 @@ import {
   originalPartitionOf,
   originalTopicOf,
   PARTITIONERS,
+  previewProduce,
   produce,
 } from '../api/messages.ts';
-import { listSubjects, readPlainSchema } from '../api/schemas.ts';
+import { ApiError } from '../api/request.ts';
+import { listSubjects } from '../api/schemas.ts';
 import { describeTopic, listTopicNames } from '../api/topics.ts';
 import { closeIcon, plusIcon } from '../app/icons.tsx';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
+import { isJsonDocument } from '../format/json-text.ts';
 import { hasLineBreak, withLineBreaksOf, withLineFeeds } from '../format/line-breaks.ts';
 import { DraftModal } from '../parts/draft-modal.tsx';
 import { Form } from '../parts/form.tsx';
-import { type Content, DataInput } from './data-input.tsx';
+import { AUTO, type Content, DataInput } from './data-input.tsx';
 import { useResend } from './use-resend.ts';
 
 interface SendMessageProps {
@@ -29,15 +32,35 @@ interface SendMessageProps {
   readonly onSent: () => void;
 }
 
+const NO_SCHEMAS = { keySchema: undefined, valueSchema: undefined };
+
 /** A header being edited. Its ID stays stable when other rows are removed. */
 interface Row extends Header {
   readonly id: number;
 }
 
-function contentOf(data: Data, used: Message['valueSchema']): Content {
-  if (used === undefined) return { data };
-  const { subject, version, message = '', plain = false } = used;
-  return { data, schema: { subject, version, message, plain } };
+/** Prefills a key or value. JSON text that does not fit the topic's schema was probably meant to be encoded with it. */
+function contentOf(original: Message | undefined, part: 'key' | 'value'): Content {
+  if (original === undefined) return part === 'key' ? { data: null } : { data: '', schema: AUTO };
+  const data = original[part];
+  const used = original[`${part}Schema`];
+  if (used === undefined) {
+    const isStrayJson = original.decodeError !== undefined && typeof data === 'string' && isJsonDocument(data);
+    return { data, schema: isStrayJson ? AUTO : undefined };
+  }
+
+  const { subject, version, message, plain, framing = 'none' } = used;
+  return { data, schema: { subject, version, message, framing: plain ? framing : undefined } };
+}
+
+/** Asks what the broker would write. It cannot choose a schema for a user who may not read the registry. */
+async function previewOf(...[topic, message, partitioner]: Parameters<typeof previewProduce>) {
+  try {
+    return { ...(await previewProduce(topic, message, partitioner)), isDenied: false };
+  } catch (failure) {
+    if (!(failure instanceof ApiError && failure.status === 403)) throw failure;
+    return { ...(await previewProduce(topic, { ...message, ...NO_SCHEMAS }, partitioner)), isDenied: true };
+  }
 }
 
 /**
@@ -52,12 +75,8 @@ function ownHeaders(message: Message): Header[] {
 
 export function SendMessage({ topic, original, onClose, onSent }: SendMessageProps) {
   const { data: subjects = [] } = useLoaded('subjects', listSubjects);
-  const [key, setKey] = useState(contentOf(original?.key ?? null, original?.keySchema));
-  const [edited, setValue] = useState(original && contentOf(original.value, original.valueSchema));
-  // Preselect the topic's plain schema, or else the subject `<topic>-value`, which serializers use by default.
-  const { data: plain } = useLoaded(`plain schema of ${topic}`, (signal) => readPlainSchema(`${topic}-value`, signal));
-  const subject = subjects.find((each) => each === `${topic}-value`);
-  const value = edited ?? { data: '', schema: plain ?? (subject === undefined ? undefined : { subject }) };
+  const [key, setKey] = useState(contentOf(original, 'key'));
+  const [value, setValue] = useState(contentOf(original, 'value'));
   const [chosen, setTarget] = useState<string>();
   const { data: topics = [] } = useLoaded('topic names', listTopicNames);
   const origin = original && originalTopicOf(original);
@@ -65,22 +84,36 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
   const { data: details } = useLoaded(`target ${target}`, (signal) => describeTopic(target, signal));
   const resend = useResend(original, details?.topicId);
   const [chosenPartition, setPartition] = useState<string>();
-  const isRedrive = original !== undefined && target !== topic && key.data === original.key;
-  const originalPartition = isRedrive ? originalPartitionOf(original, target) : undefined;
+  // A correction must follow the original in its partition, whichever partitioner has placed that.
+  const kept = key.data === original?.key ? original : undefined;
+  const originalPartition = target === topic ? kept?.partition : kept && originalPartitionOf(kept, target);
   const suggested = details?.partitions.find((each) => each.partition === originalPartition)?.partition;
   const partition = chosenPartition ?? String(suggested ?? PARTITIONERS[0].value);
   const partitioner = PARTITIONERS.find((each) => each.value === partition)?.value;
   const [headers, setHeaders] = useState<readonly Row[]>(() =>
     original === undefined ? [] : ownHeaders(original).map((header, id) => ({ ...header, id })),
   );
+
+  const choices = {
+    key: key.data,
+    keySchema: key.schema,
+    valueSchema: value.schema,
+    ...(partitioner === undefined && { partition: Number(partition) }),
+  };
+  const loaded = useLoaded(JSON.stringify([target, choices, partitioner]), () =>
+    previewOf(target, choices, partitioner),
+  );
+  // Keep the last preview while the next one loads, or the form would jump with each character of the key.
+  const lastPreview = useRef(loaded.data);
+  if (loaded.data ?? loaded.failure) lastPreview.current = loaded.data;
+  const preview = lastPreview.current;
+
   const send = async (): Promise<void> => {
     const message = {
-      key: key.data,
-      keySchema: key.schema,
+      ...choices,
+      ...(preview?.isDenied && NO_SCHEMAS),
       value: value.data,
-      valueSchema: value.schema,
       headers: headers.map(({ key: name, value: content }) => ({ key: name, value: content })),
-      ...(partitioner === undefined && { partition: Number(partition) }),
     };
     const written = await resend.recorded(() => produce(target, message, partitioner));
     notify(`Sent to ${target === topic ? '' : `${target}, `}partition ${written.partition}, offset ${written.offset}`);
@@ -104,16 +137,25 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
             data={[...new Set([topic, ...topics])].sort()}
           />
         )}
-        <DataInput label="Key" none="No key" content={key} subjects={subjects} onChange={setKey} />
+        <DataInput
+          label="Key"
+          none="No key"
+          content={key}
+          used={preview && (preview.keySchema ?? null)}
+          subjects={subjects}
+          onChange={setKey}
+        />
         <DataInput
           label="Value"
           none="Null (tombstone)"
           isLong
           content={value}
+          used={preview && (preview.valueSchema ?? null)}
           subjects={subjects}
           onChange={setValue}
           hasFocus
         />
+        {preview?.isDenied && <p className="note">You may not read the schemas, so text is sent as it is.</p>}
         <fieldset className="headers">
           <legend>Headers</legend>
           {headers.map(({ id, key: name, value: content }) => (
@@ -152,6 +194,9 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
             ...Array.from({ length: details?.partitions.length ?? 0 }, (_, index) => String(index)),
           ]}
         />
+        {preview?.partition !== undefined && (
+          <p className="muted">The message will go to partition {preview.partition}.</p>
+        )}
         {resend.wasSent && (
           <p className="note">This browser has already sent this message to {target}. Another copy is a duplicate.</p>
         )}

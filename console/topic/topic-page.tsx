@@ -1,8 +1,9 @@
-import { Button, Tabs } from '@mantine/core';
+import { Button, Switch, Tabs } from '@mantine/core';
 import { useRef, useState } from 'react';
 import type { ApplicationFinding } from '../api/diagnostics.ts';
 import { type Message, withHeadersInOrder } from '../api/messages.ts';
 import type { Confirmation } from '../api/plans.ts';
+import { readPlainSchemas, setPlainSchema } from '../api/schemas.ts';
 import { deleteTopic, describeTopic, emptyTopic, offsetsIn, pathOf, type TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { go, href, place } from '../app/navigation.ts';
@@ -144,21 +145,41 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           onClose={() => setAsked(undefined)}
         />
       )}
-      {asked === 'delete' && (
-        <PlanDialog
-          title={`Delete ${name}?`}
-          verb="Delete topic"
-          isDangerous
-          send={(confirmation) => deleteTopic(name, confirmation)}
-          details={() => <QueueTopicWarning topic={name} />}
-          onApplied={() => {
-            notify(`Deleted ${name}`);
-            go(['topics']);
-          }}
-          onClose={() => setAsked(undefined)}
+      {asked === 'delete' && <DeleteTopic name={name} onClose={() => setAsked(undefined)} />}
+    </>
+  );
+}
+
+/** The registry keeps a plain schema by the topic's name, so it would also apply to a new topic with that name. */
+function DeleteTopic({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
+  const { data: saved = {} } = useLoaded(`plain schemas of ${name}`, (signal) => readPlainSchemas(name, signal));
+  const [removesSchemas, setRemovesSchemas] = useState(true);
+  const scopes = Object.keys(saved);
+  const finish = async (): Promise<void> => {
+    await Promise.all(scopes.map((scope) => removesSchemas && setPlainSchema(scope, null))).catch((cause: Error) =>
+      notify(`The plain schema was not removed: ${cause.message}`),
+    );
+    notify(`Deleted ${name}`);
+    go(['topics']);
+  };
+  return (
+    <PlanDialog
+      title={`Delete ${name}?`}
+      verb="Delete topic"
+      isDangerous
+      send={(confirmation) => deleteTopic(name, confirmation)}
+      details={() => <QueueTopicWarning topic={name} />}
+      onApplied={() => void finish()}
+      onClose={onClose}
+    >
+      {scopes.length > 0 && (
+        <Switch
+          label="Also remove its plain schema, which would apply to a new topic with this name"
+          checked={removesSchemas}
+          onChange={(event) => setRemovesSchemas(event.currentTarget.checked)}
         />
       )}
-    </>
+    </PlanDialog>
   );
 }
 

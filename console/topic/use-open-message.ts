@@ -44,7 +44,7 @@ export function useOpenMessage(
   const isIt = (kept: Kept | undefined): boolean =>
     kept !== undefined && kept.topicId === topicId && idOf(kept.message) === id;
   const inList = listed.find((message) => idOf(message) === id);
-  last.current = [last.current, read].find(isIt) ?? (inList && { topicId, message: inList });
+  last.current = inList === undefined ? [last.current, read].find(isIt) : { topicId, message: inList };
   const isMissing = id !== null && topicId !== undefined && last.current === undefined;
   useEffect(() => {
     if (!isMissing) return;

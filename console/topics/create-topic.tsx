@@ -6,17 +6,13 @@ import { notify } from '../app/notices.tsx';
 import { parseConfigs } from '../format/configs.ts';
 import { DraftModal } from '../parts/draft-modal.tsx';
 import { Form } from '../parts/form.tsx';
+import { useDraft } from '../parts/use-draft.ts';
 import { TopicName } from './topic-name.tsx';
 
-interface CreateTopicProps {
-  readonly onClose: () => void;
-}
-
-export function CreateTopic({ onClose }: CreateTopicProps) {
+export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
   const [name, setName] = useState('');
-  const [partitions, setPartitions] = useState('');
-  const [replicas, setReplicas] = useState('');
-  const [configs, setConfigs] = useState('');
+  const { draft, field } = useDraft({ partitions: '', replicas: '', configs: '' });
+  const { partitions, replicas, configs } = draft;
   const create = async (): Promise<void> => {
     await createTopic({
       name,
@@ -36,24 +32,15 @@ export function CreateTopic({ onClose }: CreateTopicProps) {
           type="number"
           min={1}
           placeholder="The broker’s default"
-          value={partitions}
-          onChange={(event) => setPartitions(event.currentTarget.value)}
+          {...field('partitions')}
         />
-        <TextInput
-          label="Replicas"
-          type="number"
-          min={1}
-          placeholder="The broker’s default"
-          value={replicas}
-          onChange={(event) => setReplicas(event.currentTarget.value)}
-        />
+        <TextInput label="Replicas" type="number" min={1} placeholder="The broker’s default" {...field('replicas')} />
         <Textarea
           label="Configs"
           classNames={{ input: 'mono' }}
           rows={3}
           placeholder={'cleanup.policy=compact\nretention.ms=7 days'}
-          value={configs}
-          onChange={(event) => setConfigs(event.currentTarget.value)}
+          {...field('configs')}
         />
       </Form>
     </DraftModal>

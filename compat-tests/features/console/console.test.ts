@@ -91,7 +91,7 @@ fullTest('messages with a schema can be sent, viewed, searched and resent', asyn
     `${empty.url}/#/topics/arrivals`,
     async (page) => {
       await page.getByRole('button', { name: 'Send message' }).click();
-      await page.getByText('Schema arrivals-value, latest version').click();
+      await page.getByText('Schema arrivals-value, version 1').click();
       await page.getByText('"name": "Arrival"').waitFor();
       await page.getByLabel('Value', { exact: true }).fill('{"town": "Linz"}');
       await page.getByRole('button', { name: 'Send', exact: true }).click();
@@ -137,6 +137,9 @@ fullTest('a schema is checked before it is registered, and its versions can be c
       await check(cart(), 'The schema is valid');
       await check(cart(id), 'The schema is valid');
       await dialog.getByRole('button', { name: 'Register' }).click();
+      // The topic's messages have no schema ID.
+      await page.getByRole('dialog', { name: 'Plain value schema' }).getByRole('button', { name: 'Cancel' }).click();
+      await page.getByRole('link', { name: 'shop.carts-value' }).click();
       await page.getByText('Avro, 1 version').waitFor();
 
       await page.getByRole('button', { name: 'New version' }).click();
@@ -253,7 +256,7 @@ fullTest('a message can be sent, searched for and resent', () =>
   onPage(`${large.url}/#/topics/${largeTopic}`, async (page) => {
     await page.getByRole('button', { name: 'Send message' }).click();
     const dialog = page.getByRole('dialog');
-    // The topic has a value schema, which the form preselects.
+    // The topic has a value schema, which the broker would use.
     await dialog.getByLabel('Value is').selectOption('text');
     await dialog.getByLabel('Key', { exact: true }).fill('needle-key');
     await dialog.getByLabel('Value', { exact: true }).fill('{"amount":12345678901234567890,"note":"a needle"}');

@@ -288,6 +288,7 @@ test('Escape asks before it discards a message, and a lost response does not dup
   await post(`${url}/topics`, { name: 'once', partitions: 1 });
   const work = async (page: Page) => {
     await button(page, 'Send message').click();
+    await page.getByText('will be written as text').waitFor();
     await page.getByLabel('Value', { exact: true }).fill('draft');
     const question = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());
     await Promise.all([question, page.keyboard.press('Escape')]);
@@ -415,6 +416,7 @@ test('a resend after a lost response reports that the topic was emptied, and wri
   const work = async (page: Page) => {
     const loseResponse = async (value: string) => {
       await button(page, 'Send message').click();
+      await page.getByText('will be written as text').waitFor();
       await page.getByRole('textbox', { name: 'Value', exact: true }).fill(value);
       await page.route('**/produce', (route) => route.fetch().then(() => route.abort()), { times: 1 });
       await button(page, 'Send').click();

@@ -105,8 +105,7 @@ test('the console', async () => {
 
     await page.goto(`${broker.url}/#/topics/console`);
     await page.getByRole('button', { name: 'Send message' }).click();
-    const preselected = page.getByLabel('Value is').locator('option:checked');
-    await preselected.filter({ hasText: 'console-value/order.proto' }).waitFor({ state: 'attached' });
+    await page.getByText('Schema console-value/order.proto, version 1').waitFor();
 
     await page.goto(`${broker.url}/#/topics/console/schemas`);
     await page.getByText(/used without a schema ID as shop\.Order$/).waitFor();
