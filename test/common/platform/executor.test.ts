@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { type Executor, InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
 import { WorkerExecutor, type WorkerExecutorOptions } from '../../../src/common/platform/workers/worker-executor.ts';
+import { bundle } from '../../support/bundle.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
-import { bundle } from '../../support/worker.ts';
 import { ask, die, double, eat, errors, fail, flip, hold, litter, priority, remember } from './executor-jobs.ts';
 
 let directory: string;

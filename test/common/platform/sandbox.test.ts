@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { InlineSandbox } from '../../../src/common/platform/workers/sandbox.ts';
 import { TaskCache } from '../../../src/common/platform/workers/task-cache.ts';
 import { WorkerSandbox, type WorkerSandboxOptions } from '../../../src/common/platform/workers/worker-sandbox.ts';
-import { bundle } from '../../support/worker.ts';
+import { bundle } from '../../support/bundle.ts';
 import { allocate, CodedError, cached, echo, fail, retain, spin, stall, thread } from './sandbox-tasks.ts';
 
 const NEVER_MS = 3_600_000;
