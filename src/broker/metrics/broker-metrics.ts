@@ -93,7 +93,7 @@ export async function brokerMetrics(parts: ObservedParts): Promise<MetricFamily[
 }
 
 /** Returns the backup metrics, or an empty list if the cluster has never been backed up. */
-function backupMetrics({ clock, metadata }: Pick<ObservedParts, 'clock' | 'metadata'>): MetricFamily[] {
+function backupMetrics({ clock, metadata }: ObservedParts): MetricFamily[] {
   const timeMs = Number(metadata.image().configs(ConfigResourceType.BROKER, '').get(LAST_BACKUP) ?? -1);
   if (timeMs < 0) return [];
   return [

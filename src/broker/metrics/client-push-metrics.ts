@@ -11,7 +11,7 @@ const PREFIX = 'kafka_client_';
 const KAFKA = 'org.apache.kafka.';
 const INSTANCE = 'client_instance_id';
 
-export async function clientPushMetrics({ clientMetrics, slices }: Pick<ObservedParts, 'clientMetrics' | 'slices'>) {
+export async function clientPushMetrics({ clientMetrics, slices }: ObservedParts) {
   return clientFamilies(await clientMetrics.samples(), slices);
 }
 

@@ -12,11 +12,7 @@ const RUNNING = 3;
  * Returns the cluster-wide metrics, computed from this node's metadata image. If the node is a broker, its own replica
  * counts are included too.
  */
-export async function clusterMetrics({
-  config,
-  metadata,
-  slices,
-}: Pick<ObservedNode, 'config' | 'metadata' | 'slices'>): Promise<MetricFamily[]> {
+export async function clusterMetrics({ config, metadata, slices }: ObservedNode): Promise<MetricFamily[]> {
   const image = metadata.image();
   const counts = zeroCounts();
   const underMinIsr: Sample[] = [{ value: 0 }];
@@ -155,7 +151,7 @@ function partitionMetrics(underMinIsr: Sample[], atMinIsr: Sample[], replicaCoun
   ];
 }
 
-export function quorumMetrics({ config, metadata }: Pick<ObservedNode, 'config' | 'metadata'>): MetricFamily[] {
+export function quorumMetrics({ config, metadata }: ObservedNode): MetricFamily[] {
   const { quorum } = metadata;
   const ofRaft = (name: string, help: string, value: number): MetricFamily =>
     gauge(`kafka_server_raft_metrics_${name}`, help, value);

@@ -5,11 +5,7 @@ import type { ObservedParts } from './observed-parts.ts';
  * kafka_exporter's metrics for topics and brokers. Its dashboards add up all targets, so each series comes from one
  * broker: an offset from the partition's leader, and the others from the live broker with the lowest ID.
  */
-export function exporterMetrics({
-  config,
-  metadata,
-  replicas,
-}: Pick<ObservedParts, 'config' | 'metadata' | 'replicas'>): MetricFamily[] {
+export function exporterMetrics({ config, metadata, replicas }: ObservedParts): MetricFamily[] {
   const { brokers, topicsByName } = metadata.image();
   const live = [...brokers.values()].filter(({ fenced }) => !fenced);
   const isFirst = Math.min(...live.map(({ id }) => id)) === config.nodeId;

@@ -3,7 +3,7 @@ import { gauge, type MetricFamily } from '../../common/metrics/metric-family.ts'
 import type { ObservedParts } from './observed-parts.ts';
 
 /** The labels are fixed, so clients cannot create time series. */
-export function findingMetrics({ diagnostics }: Pick<ObservedParts, 'diagnostics'>): MetricFamily[] {
+export function findingMetrics({ diagnostics }: ObservedParts): MetricFamily[] {
   const warnings = diagnostics.latestFindings().filter(({ status }) => status === 'warning');
   return [
     gauge(

@@ -15,7 +15,7 @@ const NEW_TYPES = ['consumer', 'share', 'streams'] as const;
 const COORDINATOR = 'kafka_server_group_coordinator_metrics';
 
 /** Metrics for the groups that this broker coordinates. */
-export async function groupMetrics({ groups }: Pick<ObservedParts, 'groups'>): Promise<MetricFamily[]> {
+export async function groupMetrics({ groups }: ObservedParts): Promise<MetricFamily[]> {
   const listed = await groups.list();
   const byState = new Map<string, number>();
   for (const { groupType, groupState } of listed) {

@@ -5,13 +5,7 @@ import type { Log } from '../log/log.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** Metrics for this broker's logs. */
-export function logMetrics({
-  logs,
-  expiryClock,
-  scrub,
-  repair,
-  replicas,
-}: Pick<ObservedParts, 'logs' | 'replicas' | 'expiryClock' | 'scrub' | 'repair'>): MetricFamily[] {
+export function logMetrics({ logs, expiryClock, scrub, repair, replicas }: ObservedParts): MetricFamily[] {
   const directories = logs.directories();
 
   function* each(read: (log: Log) => number): Generator<Sample> {
@@ -89,12 +83,7 @@ export function logMetrics({
 const LATE_MS = 5 * 60_000;
 
 /** Metrics for the producers and open transactions in this broker's logs. */
-export async function producerMetrics({
-  replicas,
-  config,
-  clock,
-  slices,
-}: Pick<ObservedParts, 'replicas' | 'config' | 'clock' | 'slices'>): Promise<MetricFamily[]> {
+export async function producerMetrics({ replicas, config, clock, slices }: ObservedParts): Promise<MetricFamily[]> {
   const lateBeforeMs = clock.now() - config.transactionMaxTimeoutMs - LATE_MS;
   const counts = { late: 0, producers: 0 };
   for (const { isLeader, log } of replicas.all()) {

@@ -6,10 +6,7 @@ import type { ObservedParts } from './observed-parts.ts';
 /**
  * Returns the mirror metrics for the partitions that this broker leads, or an empty list if the cluster has no mirror.
  */
-export function mirrorMetrics({
-  mirrorWatch,
-  metadata,
-}: Pick<ObservedParts, 'mirrorWatch' | 'metadata'>): MetricFamily[] {
+export function mirrorMetrics({ mirrorWatch, metadata }: ObservedParts): MetricFamily[] {
   const mirrors = [...(mirrorWatch.mirrors?.all ?? [])];
   if (mirrors.length === 0) return [];
 

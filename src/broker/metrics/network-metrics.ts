@@ -26,13 +26,7 @@ const AUTHENTICATION_METRICS: readonly (readonly [
   ],
 ];
 
-export function networkMetrics({
-  stats,
-  sockets,
-  logins,
-  loopHolds,
-  certificates,
-}: Pick<ObservedNode, 'stats' | 'sockets' | 'logins' | 'loopHolds' | 'certificates'>): MetricFamily[] {
+export function networkMetrics({ stats, sockets, logins, loopHolds, certificates }: ObservedNode): MetricFamily[] {
   const { connections } = sockets;
   return [
     counter('kafka_network_requestmetrics_requests_total', 'Requests, by API and version', requests(stats)),
@@ -161,7 +155,7 @@ const KAFKA_NAMES: readonly (readonly [QuotaKind, group: string, rate: string, h
 ];
 
 /** Quota usage and throttling per client. There are no samples for clients without a quota. */
-export function quotaMetrics({ quotas }: Pick<ObservedNode, 'quotas'>): MetricFamily[] {
+export function quotaMetrics({ quotas }: ObservedNode): MetricFamily[] {
   const usage = quotas.usage();
   const ofKind = (wanted: QuotaKind, field: 'rate' | 'throttleMs') =>
     usage

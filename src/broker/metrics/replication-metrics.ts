@@ -2,10 +2,7 @@
 import { counter, gauge, type MetricFamily, type Sample } from '../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-export async function replicationMetrics({
-  replicas,
-  slices,
-}: Pick<ObservedParts, 'replicas' | 'slices'>): Promise<MetricFamily[]> {
+export async function replicationMetrics({ replicas, slices }: ObservedParts): Promise<MetricFamily[]> {
   const lags: Sample[] = [];
   let maxLag = 0;
   for (const { topicPartition, follower, leaderId } of replicas.all()) {
@@ -47,10 +44,7 @@ export async function replicationMetrics({
  * they wait for followers. The Rebalance purgatory, named as in Kafka 3.9 and earlier, counts members that are waiting
  * for a group rebalance.
  */
-export async function purgatoryMetrics({
-  parked,
-  groups,
-}: Pick<ObservedParts, 'parked' | 'groups'>): Promise<MetricFamily[]> {
+export async function purgatoryMetrics({ parked, groups }: ObservedParts): Promise<MetricFamily[]> {
   const sizes = { ...parked.sizes, Rebalance: await groups.countWaiting() };
   return [
     gauge(

@@ -2,7 +2,7 @@ import { counter, gauge, type MetricFamily } from '../../common/metrics/metric-f
 import type { ObservedParts } from './observed-parts.ts';
 
 /** Metrics for the __scheduled_messages partitions that this broker has loaded. */
-export function schedulerMetrics({ messageScheduler }: Pick<ObservedParts, 'messageScheduler'>): MetricFamily[] {
+export function schedulerMetrics({ messageScheduler }: ObservedParts): MetricFamily[] {
   const { byTopic, overdueMs } = messageScheduler.summary();
   const { delivered, dropped, failures, lateness } = messageScheduler.stats;
   return [

@@ -147,7 +147,7 @@ export async function shareCoordinatorMetrics({
   shareStates,
   shareWriteTimes,
   metadata,
-}: Pick<ObservedParts, 'shareStates' | 'shareWriteTimes' | 'metadata'>): Promise<MetricFamily[]> {
+}: ObservedParts): Promise<MetricFamily[]> {
   const shards = await shareStates.summary();
   const pruned = shards.filter(({ logStartOffset }) => logStartOffset > 0);
   const { topicsById } = metadata.image();

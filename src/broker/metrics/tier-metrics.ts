@@ -38,7 +38,7 @@ const GAUGES: Table<TierStatus> = [
 ];
 
 /** Tiered storage metrics, by topic. Empty if the broker has no remote storage. */
-export function tierMetrics({ tier }: Pick<ObservedParts, 'tier'>): MetricFamily[] {
+export function tierMetrics({ tier }: ObservedParts): MetricFamily[] {
   if (tier === null) return [];
 
   const rows = Array.from(tier.partitions, (each) => ({

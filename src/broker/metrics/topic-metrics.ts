@@ -24,10 +24,7 @@ const COUNTERS: readonly (readonly [string, string, (traffic: Traffic) => number
 ];
 
 /** Traffic per topic since broker startup. Deleting a topic drops its counters. */
-export async function topicMetrics({
-  replicas,
-  slices,
-}: Pick<ObservedParts, 'replicas' | 'slices'>): Promise<MetricFamily[]> {
+export async function topicMetrics({ replicas, slices }: ObservedParts): Promise<MetricFamily[]> {
   const byTopic = new Map<string, number[]>();
   for (const { topicPartition, traffic } of replicas.all()) {
     const sums = getOrInsert(byTopic, topicPartition.topic, () => COUNTERS.map(() => 0));

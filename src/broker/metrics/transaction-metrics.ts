@@ -5,10 +5,7 @@ import type { ObservedParts } from './observed-parts.ts';
  * Returns metrics for the transactions that this broker coordinates, and for the requests that it sends to transaction
  * coordinators to verify transactional writes.
  */
-export async function transactionMetrics({
-  transactions,
-  verifications,
-}: Pick<ObservedParts, 'transactions' | 'verifications'>): Promise<MetricFamily[]> {
+export async function transactionMetrics({ transactions, verifications }: ObservedParts): Promise<MetricFamily[]> {
   const { ids, longestOpenMs } = await transactions.summary();
   return [
     gauge(
