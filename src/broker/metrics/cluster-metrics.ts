@@ -54,7 +54,23 @@ export async function clusterMetrics({ config, metadata, slices }: ObservedNode)
 
   return [
     ...replicaManagerMetrics(counts),
-    ...partitionMetrics(underMinIsr, atMinIsr, replicaCounts),
+    // Kafka emits a series for every partition, and nearly all of them are 0. Samsa omits the zero-valued series, which
+    // does not affect sums.
+    gauge(
+      'kafka_cluster_partition_underminisr',
+      `1 for each partition led by this broker with fewer in-sync replicas than ${MIN_ISR}`,
+      underMinIsr,
+    ),
+    gauge(
+      'kafka_cluster_partition_atminisr',
+      `1 for each partition led by this broker with exactly as many in-sync replicas as ${MIN_ISR}`,
+      atMinIsr,
+    ),
+    gauge(
+      'kafka_cluster_partition_replicascount',
+      'Replicas of partitions led by this broker, by topic',
+      replicaCounts,
+    ),
     // Always RUNNING, because metrics can only be read from a running broker.
     gauge('kafka_server_kafkaserver_brokerstate', "The broker's state: 3 is running", RUNNING),
     ...ofCluster,
@@ -126,28 +142,6 @@ function replicaManagerMetrics(counts: PartitionCounts): MetricFamily[] {
     ),
     ofReplicas('offlinereplicacount', 'Replicas of this broker on failed disks', counts.offlineReplicas),
     ofReplicas('reassigningpartitions', 'Partitions led by this broker that are being reassigned', counts.reassigning),
-  ];
-}
-
-function partitionMetrics(underMinIsr: Sample[], atMinIsr: Sample[], replicaCounts: Sample[]): MetricFamily[] {
-  return [
-    // Kafka emits a series for every partition, and nearly all of them are 0. Samsa omits the zero-valued series, which
-    // does not affect sums.
-    gauge(
-      'kafka_cluster_partition_underminisr',
-      `1 for each partition led by this broker with fewer in-sync replicas than ${MIN_ISR}`,
-      underMinIsr,
-    ),
-    gauge(
-      'kafka_cluster_partition_atminisr',
-      `1 for each partition led by this broker with exactly as many in-sync replicas as ${MIN_ISR}`,
-      atMinIsr,
-    ),
-    gauge(
-      'kafka_cluster_partition_replicascount',
-      'Replicas of partitions led by this broker, by topic',
-      replicaCounts,
-    ),
   ];
 }
 

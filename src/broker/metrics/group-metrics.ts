@@ -1,6 +1,4 @@
 import { counter, gauge, type MetricFamily } from '../../common/metrics/metric-family.ts';
-import type { GroupCounts } from '../coordinator/group/group-counts.ts';
-import type { ListedGroup } from '../coordinator/group/requests.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 const CLASSIC_STATES = ['PreparingRebalance', 'CompletingRebalance', 'Stable', 'Dead', 'Empty'] as const;
@@ -17,44 +15,28 @@ const COORDINATOR = 'kafka_server_group_coordinator_metrics';
 /** Metrics for the groups that this broker coordinates. */
 export async function groupMetrics({ groups }: ObservedParts): Promise<MetricFamily[]> {
   const listed = await groups.list();
-  const byState = new Map<string, number>();
-  for (const { groupType, groupState } of listed) {
-    const key = `${groupType}\n${groupState}`;
-    byState.set(key, (byState.get(key) ?? 0) + 1);
-  }
+  const byState = Map.groupBy(listed, ({ groupType, groupState }) => `${groupType} ${groupState}`);
+  const count = (type: string, state?: string): number =>
+    listed.filter(({ groupType, groupState }) => groupType === type && (state ?? groupState) === groupState).length;
+  const { committedOffsets, expiredOffsets, deletedOffsets, rebalances } = groups.counts;
 
-  const classic = listed.filter(({ groupType }) => groupType === 'classic');
   return [
     gauge(
       'kafka_coordinator_group_groups',
       'Groups, by type and state',
-      [...byState].map(([key, value]) => {
-        const [type = '', state = ''] = key.split('\n');
-        return { labels: { type, state }, value };
-      }),
+      Array.from(byState.values(), (same) => ({
+        labels: { type: same[0]!.groupType, state: same[0]!.groupState },
+        value: same.length,
+      })),
     ),
-    gauge('kafka_coordinator_group_groupmetadatamanager_numgroups', 'Classic groups', classic.length),
+    gauge('kafka_coordinator_group_groupmetadatamanager_numgroups', 'Classic groups', count('classic')),
     ...CLASSIC_STATES.map((state) =>
       gauge(
         `kafka_coordinator_group_groupmetadatamanager_numgroups${state.toLowerCase()}`,
         `Classic groups in state ${state}`,
-        classic.filter(({ groupState }) => groupState === state).length,
+        count('classic', state),
       ),
     ),
-    ...groupCounts(listed),
-    ...activity(groups.counts),
-    gauge(
-      'kafka_coordinator_group_offsets',
-      'Number of committed group offsets currently stored',
-      groups.usage('offsets').used,
-    ),
-  ];
-}
-
-function groupCounts(listed: readonly ListedGroup[]): MetricFamily[] {
-  const count = (type: string, state?: string): number =>
-    listed.filter(({ groupType, groupState }) => groupType === type && (state ?? groupState) === groupState).length;
-  return [
     gauge(
       `${COORDINATOR}_group_count`,
       'Groups, by protocol',
@@ -67,11 +49,6 @@ function groupCounts(listed: readonly ListedGroup[]): MetricFamily[] {
         STATES[type].map((state) => ({ labels: { state }, value: count(type, state) })),
       ),
     ),
-  ];
-}
-
-function activity({ committedOffsets, expiredOffsets, deletedOffsets, rebalances }: GroupCounts): MetricFamily[] {
-  return [
     counter(`${COORDINATOR}_offset_commit_count`, 'Total number of offsets committed', committedOffsets),
     counter(`${COORDINATOR}_offset_expiration_count`, 'Offsets that have expired', expiredOffsets),
     counter(`${COORDINATOR}_offset_deletion_count`, 'Offsets that were deleted', deletedOffsets),
@@ -82,6 +59,11 @@ function activity({ committedOffsets, expiredOffsets, deletedOffsets, rebalances
         `Rebalances (epoch bumps) of ${type} groups`,
         rebalances[type],
       ),
+    ),
+    gauge(
+      'kafka_coordinator_group_offsets',
+      'Number of committed group offsets currently stored',
+      groups.usage('offsets').used,
     ),
   ];
 }

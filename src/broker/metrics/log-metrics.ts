@@ -1,41 +1,24 @@
 import { counter, gauge, type MetricFamily, type Sample } from '../../common/metrics/metric-family.ts';
 import { partitionsOf } from '../health/data-safety.ts';
 import { partitionFaults } from '../health/partition-faults.ts';
-import type { Log } from '../log/log.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** Metrics for this broker's logs. */
 export function logMetrics({ logs, expiryClock, scrub, repair, replicas }: ObservedParts): MetricFamily[] {
   const directories = logs.directories();
 
-  function* each(read: (log: Log) => number): Generator<Sample> {
+  function* each(field: 'sizeInBytes' | 'segmentCount' | 'logStartOffset' | 'logEndOffset'): Generator<Sample> {
     for (const log of logs.all()) {
       const { topic, partition } = log.topicPartition;
-      yield { labels: { topic, partition }, value: read(log) };
+      yield { labels: { topic, partition }, value: log[field] };
     }
   }
 
   return [
-    gauge(
-      'kafka_log_log_size',
-      'Size of a partition log in bytes',
-      each(({ sizeInBytes }) => sizeInBytes),
-    ),
-    gauge(
-      'kafka_log_log_numlogsegments',
-      'Number of segments in a partition log',
-      each(({ segmentCount }) => segmentCount),
-    ),
-    gauge(
-      'kafka_log_log_logstartoffset',
-      'The log start offset of a partition',
-      each(({ logStartOffset }) => logStartOffset),
-    ),
-    gauge(
-      'kafka_log_log_logendoffset',
-      'The log end offset of a partition',
-      each(({ logEndOffset }) => logEndOffset),
-    ),
+    gauge('kafka_log_log_size', 'Size of a partition log in bytes', each('sizeInBytes')),
+    gauge('kafka_log_log_numlogsegments', 'Number of segments in a partition log', each('segmentCount')),
+    gauge('kafka_log_log_logstartoffset', 'The log start offset of a partition', each('logStartOffset')),
+    gauge('kafka_log_log_logendoffset', 'The log end offset of a partition', each('logEndOffset')),
     gauge(
       'kafka_log_logmanager_offlinelogdirectorycount',
       'Log directories whose disk has failed',

@@ -1,15 +1,10 @@
 import { counter, gauge, type MetricFamily, type Sample } from '../../common/metrics/metric-family.ts';
 import { apiName, type RequestStats } from '../dispatch/request-stats.ts';
-import type { AuthenticationCounts } from '../dispatch/sasl-listener.ts';
 import type { QuotaUsage } from '../security/quotas/budget.ts';
 import type { QuotaKind } from '../security/quotas/quota-rules.ts';
 import type { ObservedNode } from './observed-parts.ts';
 
-const AUTHENTICATION_METRICS: readonly (readonly [
-  name: string,
-  help: string,
-  count: Exclude<keyof AuthenticationCounts, 'listener'>,
-])[] = [
+const AUTHENTICATION_METRICS = [
   ['successful_authentication_total', 'Connections that have authenticated, by listener', 'authentications'],
   [
     'successful_authentication_no_reauth_total',
@@ -24,10 +19,12 @@ const AUTHENTICATION_METRICS: readonly (readonly [
     'Connections closed for sending a request after their session expired',
     'expiredConnectionsKilled',
   ],
-];
+] as const;
 
 export function networkMetrics({ stats, sockets, logins, loopHolds, certificates }: ObservedNode): MetricFamily[] {
-  const { connections } = sockets;
+  const byListener = (field: 'open' | 'accepted' | 'refused' | 'failedHandshakes'): Sample[] =>
+    sockets.connections.map((each) => ({ labels: { listener: each.listener }, value: each[field] }));
+
   return [
     counter('kafka_network_requestmetrics_requests_total', 'Requests, by API and version', requests(stats)),
     counter(
@@ -36,25 +33,21 @@ export function networkMetrics({ stats, sockets, logins, loopHolds, certificates
       errors(stats),
     ),
     ...timeMetrics(stats),
-    gauge(
-      'kafka_server_socket_server_metrics_connection_count',
-      'Open connections, by listener',
-      connections.map(({ listener, open }) => ({ labels: { listener }, value: open })),
-    ),
+    gauge('kafka_server_socket_server_metrics_connection_count', 'Open connections, by listener', byListener('open')),
     counter(
       'kafka_server_socket_server_metrics_connection_creation_total',
       'Connections that were accepted, by listener',
-      connections.map(({ listener, accepted }) => ({ labels: { listener }, value: accepted })),
+      byListener('accepted'),
     ),
     counter(
       'samsa_network_connections_refused_total',
       'Connections rejected by a connection count or rate limit',
-      connections.map(({ listener, refused }) => ({ labels: { listener }, value: refused })),
+      byListener('refused'),
     ),
     counter(
       'samsa_network_tls_handshakes_failed_total',
       'Connections that were closed because their TLS handshake failed or took too long',
-      connections.map(({ listener, failedHandshakes }) => ({ labels: { listener }, value: failedHandshakes })),
+      byListener('failedHandshakes'),
     ),
     gauge(
       'samsa_certificate_expiration_timestamp_seconds',

@@ -1,7 +1,6 @@
 import { counter, gauge, type MetricFamily, type Sample } from '../../common/metrics/metric-family.ts';
 import { UNINITIALIZED } from '../coordinator/share/persister.ts';
 import type { SharePartition } from '../share/share-partition.ts';
-import type { ShareGroup } from '../share/share-ports.ts';
 import { isAcquirable, RecordState, type Run } from '../share/window.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
@@ -11,14 +10,14 @@ import type { ObservedParts } from './observed-parts.ts';
  */
 const ACKNOWLEDGE_TYPES = [undefined, 'Accept', 'Release', 'Reject', 'Renew'];
 
-type Family<Of> = readonly [make: typeof gauge, name: string, help: string, read: (of: Of) => number];
+type Family = readonly [make: typeof gauge, name: string, help: string, read: (of: SharePartition) => number];
 
 const counting =
   (isCounted: (run: Run) => boolean) =>
   ({ window }: SharePartition): number =>
     window.count(isCounted);
 
-const OF_PARTITIONS: readonly Family<SharePartition>[] = [
+const OF_PARTITIONS: readonly Family[] = [
   [
     gauge,
     'kafka_server_sharepartitionmetrics_inflightmessagecount',
@@ -57,26 +56,11 @@ const OF_PARTITIONS: readonly Family<SharePartition>[] = [
   ],
 ];
 
-const OF_GROUPS: readonly Family<ShareGroup['deadLetters']>[] = [
-  [
-    counter,
-    'kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total',
-    'Records that were written to the dead-letter topic',
-    ({ records }) => records,
-  ],
-  [
-    counter,
-    'kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total',
-    'Produce requests sent to the dead-letter topic',
-    ({ requests }) => requests,
-  ],
-  [
-    counter,
-    'kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total',
-    'Failed produce requests to the dead-letter topic',
-    ({ failedRequests }) => failedRequests,
-  ],
-];
+const DEAD_LETTER_COUNTERS = [
+  ['deadletterqueuerecordcount', 'Records that were written to the dead-letter topic', 'records'],
+  ['deadletterqueuetotalproducerequests', 'Produce requests sent to the dead-letter topic', 'requests'],
+  ['deadletterqueuefailedproducerequests', 'Failed produce requests to the dead-letter topic', 'failedRequests'],
+] as const;
 
 /** Metrics for the share partitions that this broker leads. A group's series disappear when its last session closes. */
 export async function shareMetrics({
@@ -132,11 +116,11 @@ export async function shareMetrics({
       ],
     },
     ...OF_PARTITIONS.map(([make, name, help], place) => make(name, help, samples[place]!)),
-    ...OF_GROUPS.map(([make, name, help, read]) =>
-      make(
-        name,
+    ...DEAD_LETTER_COUNTERS.map(([name, help, field]) =>
+      counter(
+        `kafka_server_sharegroupmetrics_${name}_total`,
         help,
-        groups.map(({ id, deadLetters }) => ({ labels: { group: id }, value: read(deadLetters) })),
+        groups.map(({ id, deadLetters }) => ({ labels: { group: id }, value: deadLetters[field] })),
       ),
     ),
   ];

@@ -3,24 +3,20 @@ import { counter, type MetricFamily } from '../../common/metrics/metric-family.t
 import type { Traffic } from '../replication/traffic.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-const COUNTERS: readonly (readonly [string, string, (traffic: Traffic) => number])[] = [
-  ['messagesin', 'Records that were appended', ({ messagesIn }) => messagesIn],
-  ['bytesin', 'Bytes of batches that were appended', ({ bytesIn }) => bytesIn],
-  ['bytesout', 'Bytes of batches sent to consumers', ({ bytesOut }) => bytesOut],
-  ['replicationbytesin', 'Bytes of batches copied from leaders', ({ replicationBytesIn }) => replicationBytesIn],
-  ['replicationbytesout', 'Bytes of batches sent to followers', ({ replicationBytesOut }) => replicationBytesOut],
-  ['totalproducerequests', 'Batches that were produced', ({ produces }) => produces],
-  ['failedproducerequests', 'Batches rejected by the log', ({ failedProduces }) => failedProduces],
-  ['totalfetchrequests', 'Partition fetch responses with records', ({ fetches }) => fetches],
-  ['failedfetchrequests', 'Partition fetch responses with an error', ({ failedFetches }) => failedFetches],
-  ['totalsharefetchrequests', 'Per-partition share fetches', ({ shareFetches }) => shareFetches],
-  ['failedsharefetchrequests', 'Failed per-partition share fetches', (traffic) => traffic.failedShareFetches],
-  ['totalshareacknowledgementrequests', 'Per-partition acknowledgements', (traffic) => traffic.shareAcknowledgements],
-  [
-    'failedshareacknowledgementrequests',
-    'Failed per-partition acknowledgements',
-    (traffic) => traffic.failedShareAcknowledgements,
-  ],
+const COUNTERS: readonly (readonly [name: string, help: string, field: keyof Traffic])[] = [
+  ['messagesin', 'Records that were appended', 'messagesIn'],
+  ['bytesin', 'Bytes of batches that were appended', 'bytesIn'],
+  ['bytesout', 'Bytes of batches sent to consumers', 'bytesOut'],
+  ['replicationbytesin', 'Bytes of batches copied from leaders', 'replicationBytesIn'],
+  ['replicationbytesout', 'Bytes of batches sent to followers', 'replicationBytesOut'],
+  ['totalproducerequests', 'Batches that were produced', 'produces'],
+  ['failedproducerequests', 'Batches rejected by the log', 'failedProduces'],
+  ['totalfetchrequests', 'Partition fetch responses with records', 'fetches'],
+  ['failedfetchrequests', 'Partition fetch responses with an error', 'failedFetches'],
+  ['totalsharefetchrequests', 'Per-partition share fetches', 'shareFetches'],
+  ['failedsharefetchrequests', 'Failed per-partition share fetches', 'failedShareFetches'],
+  ['totalshareacknowledgementrequests', 'Per-partition acknowledgements', 'shareAcknowledgements'],
+  ['failedshareacknowledgementrequests', 'Failed per-partition acknowledgements', 'failedShareAcknowledgements'],
 ];
 
 /** Traffic per topic since broker startup. Deleting a topic drops its counters. */
@@ -28,7 +24,7 @@ export async function topicMetrics({ replicas, slices }: ObservedParts): Promise
   const byTopic = new Map<string, number[]>();
   for (const { topicPartition, traffic } of replicas.all()) {
     const sums = getOrInsert(byTopic, topicPartition.topic, () => COUNTERS.map(() => 0));
-    for (const [place, [, , read]] of COUNTERS.entries()) sums[place]! += read(traffic);
+    for (const [place, [, , field]] of COUNTERS.entries()) sums[place]! += traffic[field];
     if (slices.isOver) await slices.pause();
   }
   return COUNTERS.map(([name, help], place) =>
