@@ -27,7 +27,7 @@ import { wouldAllow } from '../handlers/access/access.ts';
 import { isLikelyBroker } from '../handlers/access/broker-identity.ts';
 import type { ClientSession } from '../handlers/request-context.ts';
 import { type Link, senderOf } from './collectors/clients.ts';
-import { Collectors } from './collectors/collectors.ts';
+import { Collectors, type Sources } from './collectors/collectors.ts';
 import { CreatedTopics } from './collectors/created-topics.ts';
 import { isRoutine } from './collectors/writes.ts';
 import { DeadMembers } from './dead-members.ts';
@@ -35,8 +35,10 @@ import { detect } from './detectors/detect.ts';
 import type { Detection } from './detectors/detector.ts';
 import type { UnmetNeed } from './evidence.ts';
 import { FindingLog } from './finding-log.ts';
-import { Gatherer } from './gather.ts';
+import { gather } from './gather.ts';
 import { evidenceToWire } from './leader-evidence.ts';
+import { LeaderQueries } from './leader-queries.ts';
+import { ownEvidence } from './led-partitions.ts';
 import type { DiagnosticsPorts } from './ports.ts';
 import type { TraceLog } from './trace.ts';
 import { Tracer } from './tracer.ts';
@@ -78,7 +80,8 @@ export class Diagnostics implements RequestObserver {
   readonly #ports: DiagnosticsPorts;
   readonly #logger: Logger;
   readonly #collectors: Collectors;
-  readonly #gatherer: Gatherer;
+  readonly #sources: Sources;
+  readonly #leaders: LeaderQueries;
   readonly #tracer: Tracer;
   readonly #log: FindingLog;
   readonly #created: CreatedTopics;
@@ -108,7 +111,8 @@ export class Diagnostics implements RequestObserver {
     this.#collectors = new Collectors(ports, (member) => {
       if (!this.#isClosed) this.#deadMembers?.disconnected(member);
     });
-    this.#gatherer = new Gatherer(ports, this.#collectors);
+    this.#sources = { ...ports, collectors: this.#collectors };
+    this.#leaders = new LeaderQueries(this.#sources);
     if (config.samsaGroupRemoveDisconnectedMembers) {
       this.#deadMembers = new DeadMembers(ports, this.#collectors, this.#logger);
     }
@@ -241,7 +245,7 @@ export class Diagnostics implements RequestObserver {
 
   async #detect(isFinal: boolean): Promise<Detection[]> {
     if (this.#ports.config.samsaDiagnostics === 'off') return [];
-    const evidence = await this.#gatherer.gather(isFinal, this.#created.names);
+    const evidence = await gather(this.#sources, this.#leaders, isFinal, this.#created.names);
     return detect({ ...evidence, unmetNeeds: this.#needs?.all(isFinal) });
   }
 
@@ -276,7 +280,7 @@ export class Diagnostics implements RequestObserver {
   }
 
   evidence(topics: readonly string[], clientIds: readonly string[]) {
-    return evidenceToWire(this.#gatherer.asLeader(topics, clientIds));
+    return evidenceToWire(ownEvidence(this.#sources, topics, clientIds));
   }
 
   /** Forgets all evidence, for a test broker's reset. */

@@ -1,25 +1,23 @@
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
+import type { Sources } from './collectors/collectors.ts';
 import { PEER_TIMEOUT_MS } from './examination-limits.ts';
 import { evidenceFromWire, type LeaderEvidence } from './leader-evidence.ts';
-import type { LedPartitions } from './led-partitions.ts';
-import type { DiagnosticsPorts } from './ports.ts';
+import { ownEvidence } from './led-partitions.ts';
 
 /** Collects the evidence of all partition leaders, including this broker. */
 export class LeaderQueries {
-  readonly #ports: DiagnosticsPorts;
-  readonly #local: LedPartitions;
+  readonly #sources: Sources;
   /** The brokers that have yet to respond to a query that has timed out. They get no further queries until they do. */
   readonly #late = new Set<number>();
 
-  constructor(ports: DiagnosticsPorts, local: LedPartitions) {
-    this.#ports = ports;
-    this.#local = local;
+  constructor(sources: Sources) {
+    this.#sources = sources;
   }
 
   async query(topics: readonly string[], clientIds: readonly string[]) {
-    const { image, config } = this.#ports;
+    const { image, config } = this.#sources;
     const peers = [...image().brokers.values()].filter(({ id, fenced }) => id !== config.nodeId && !fenced);
     const responses = await Promise.all(
       peers.map(({ id }) => {
@@ -29,7 +27,7 @@ export class LeaderQueries {
       }),
     );
     const remote = responses.flatMap((each) => each ?? []);
-    const all = [this.#local.asLeader(topics, []), ...remote];
+    const all = [ownEvidence(this.#sources, topics, []), ...remote];
     return {
       partitions: all.flatMap(({ partitions }) => partitions),
       keys: all.flatMap(({ keys }) => keys),
@@ -41,7 +39,7 @@ export class LeaderQueries {
 
   /** Resolves to null if the broker does not respond in time, or runs Apache Kafka. */
   async #ask(id: number, topics: readonly string[], clientIds: readonly string[]): Promise<LeaderEvidence[] | null> {
-    const { clock, brokerClient } = this.#ports;
+    const { clock, brokerClient } = this.#sources;
     if (topics.length === 0 && clientIds.length === 0) return [];
     if (this.#late.has(id)) return null;
     let found: LeaderEvidence[] | null | undefined;

@@ -42,120 +42,117 @@ export interface GroupLag extends Omit<GroupPositions, 'topics'> {
   readonly topics: readonly TopicLag[];
 }
 
-export class LagMeter {
-  readonly #ports: LagPorts;
-  readonly #nextRecords: NextRecords;
+type MeterPorts = LagPorts & { readonly nextRecords: NextRecords };
 
-  constructor(ports: LagPorts, nextRecords: NextRecords) {
-    this.#ports = ports;
-    this.#nextRecords = nextRecords;
+/** Reads the groups' offsets before the end offsets, so that a busy group never seems to be beyond the end. */
+export async function measureLag(ports: MeterPorts, positions: readonly GroupPositions[]): Promise<GroupLag[]> {
+  const slices = ports.timeBudget.slices().begin();
+  const groups: GroupLag[] = [];
+  const all: PartitionLag[] = [];
+  const uncommitted: PartitionLag[] = [];
+  for (const each of positions) {
+    if (slices.isOver) await slices.pause();
+    const group = withoutEnds(each);
+    groups.push(group);
+    for (const partition of group.topics.flatMap(({ partitions }) => partitions)) {
+      all.push(partition);
+      if (!group.isShare && Number.isNaN(partition.offset)) uncommitted.push(partition);
+    }
+  }
+  await addShareOffsets(ports, groups, slices);
+
+  const starts = await listOffsets(ports, uncommitted, EARLIEST_TIMESTAMP, slices);
+  for (const [at, partition] of uncommitted.entries()) partition.done = starts[at]!;
+
+  const ends = await listOffsets(ports, all, LATEST_TIMESTAMP, slices);
+  for (const [at, partition] of all.entries()) {
+    partition.end = ends[at]!;
+    partition.lag = partition.end - partition.done;
+    if (partition.lag <= 0) partition.ageMs = 0;
   }
 
-  /** Reads the groups' offsets before the end offsets, so that a busy group never seems to be beyond the end. */
-  async measure(positions: readonly GroupPositions[]): Promise<GroupLag[]> {
-    const slices = this.#ports.timeBudget.slices().begin();
-    const groups: GroupLag[] = [];
-    const all: PartitionLag[] = [];
-    const uncommitted: PartitionLag[] = [];
-    for (const each of positions) {
-      if (slices.isOver) await slices.pause();
-      const group = withoutEnds(each);
-      groups.push(group);
-      for (const partition of group.topics.flatMap(({ partitions }) => partitions)) {
-        all.push(partition);
-        if (!group.isShare && Number.isNaN(partition.offset)) uncommitted.push(partition);
-      }
+  await addAges(ports, await mostLagging(groups, slices));
+  return groups;
+}
+
+async function addShareOffsets(ports: MeterPorts, groups: readonly GroupLag[], slices: Slices): Promise<void> {
+  const { persister, clock } = ports;
+  const reads: Promise<void>[] = [];
+  let isLate = false;
+  for (const { groupId, topics } of groups.filter(({ isShare }) => isShare)) {
+    if (slices.isOver) await slices.pause();
+    for (const { topicId, partitions } of topics) {
+      const read = async (each: PartitionLag): Promise<void> => {
+        const key = { groupId, topicId, partition: each.partition };
+        const { startOffset, deliveryCompleteCount } = await persister.readSummary(key);
+        if (isLate || startOffset === UNINITIALIZED) return;
+        each.offset = startOffset;
+        if (deliveryCompleteCount !== UNINITIALIZED) each.done = startOffset + deliveryCompleteCount;
+      };
+      // Without its share coordinator, a partition's lag stays unknown.
+      for (const each of partitions) reads.push(read(each).catch(() => {}));
     }
-    await this.#addShareOffsets(groups, slices);
-
-    const starts = await this.#listOffsets(uncommitted, EARLIEST_TIMESTAMP, slices);
-    for (const [at, partition] of uncommitted.entries()) partition.done = starts[at]!;
-
-    const ends = await this.#listOffsets(all, LATEST_TIMESTAMP, slices);
-    for (const [at, partition] of all.entries()) {
-      partition.end = ends[at]!;
-      partition.lag = partition.end - partition.done;
-      if (partition.lag <= 0) partition.ageMs = 0;
-    }
-
-    await this.#addAges(await mostLagging(groups, slices));
-    return groups;
   }
+  if (reads.length > 0) await waitAtMost(clock, PEER_TIMEOUT_MS, Promise.all(reads));
+  isLate = true;
+}
 
-  async #addShareOffsets(groups: readonly GroupLag[], slices: Slices): Promise<void> {
-    const { persister, clock } = this.#ports;
-    const reads: Promise<void>[] = [];
-    let isLate = false;
-    for (const { groupId, topics } of groups.filter(({ isShare }) => isShare)) {
-      if (slices.isOver) await slices.pause();
-      for (const { topicId, partitions } of topics) {
-        const read = async (each: PartitionLag): Promise<void> => {
-          const key = { groupId, topicId, partition: each.partition };
-          const { startOffset, deliveryCompleteCount } = await persister.readSummary(key);
-          if (isLate || startOffset === UNINITIALIZED) return;
-          each.offset = startOffset;
-          if (deliveryCompleteCount !== UNINITIALIZED) each.done = startOffset + deliveryCompleteCount;
-        };
-        // Without its share coordinator, a partition's lag stays unknown.
-        for (const each of partitions) reads.push(read(each).catch(() => {}));
-      }
+/** Returns the offsets in the order of `partitions`. */
+async function listOffsets(
+  ports: MeterPorts,
+  partitions: readonly TopicPartition[],
+  timestamp: number,
+  slices: Slices,
+): Promise<number[]> {
+  const { replicas, brokerClient, image, clock } = ports;
+  const offsets: number[] = [];
+  const remote = new Map<number, string>();
+  const unlisted = new Map<string, TopicPartition>();
+  for (const each of partitions) {
+    if (offsets.length % 100 === 0 && slices.isOver) await slices.pause();
+    const replica = replicas.find(each.topic, each.partition);
+    if (!replica?.isLeader) {
+      const name = partitionName(each);
+      remote.set(offsets.length, name);
+      unlisted.set(name, each);
     }
-    if (reads.length > 0) await waitAtMost(clock, PEER_TIMEOUT_MS, Promise.all(reads));
-    isLate = true;
+    offsets.push(replica?.isLeader ? localOffset(replica, timestamp) : Number.NaN);
   }
+  if (remote.size === 0) return offsets;
 
-  /** Returns the offsets in the order of `partitions`. */
-  async #listOffsets(partitions: readonly TopicPartition[], timestamp: number, slices: Slices): Promise<number[]> {
-    const { replicas, brokerClient, image, clock } = this.#ports;
-    const offsets: number[] = [];
-    const remote = new Map<number, string>();
-    const unlisted = new Map<string, TopicPartition>();
-    for (const each of partitions) {
-      if (offsets.length % 100 === 0 && slices.isOver) await slices.pause();
-      const replica = replicas.find(each.topic, each.partition);
-      if (!replica?.isLeader) {
-        const name = partitionName(each);
-        remote.set(offsets.length, name);
-        unlisted.set(name, each);
-      }
-      offsets.push(replica?.isLeader ? localOffset(replica, timestamp) : Number.NaN);
-    }
-    if (remote.size === 0) return offsets;
-
-    const found = new Map<string, number | KafkaError>();
-    const requests: Promise<void>[] = [];
-    for (const wanted = [...unlisted.values()]; wanted.length > 0; await slices.pause()) {
-      requests.push(listOffsetsInto(found, brokerClient, image(), wanted.splice(0, MAX_PER_REQUEST), timestamp));
-    }
-    await waitAtMost(clock, PEER_TIMEOUT_MS, Promise.all(requests));
-    for (const [at, name] of remote) {
-      const offset = found.get(name);
-      if (typeof offset === 'number') offsets[at] = offset;
-    }
-    return offsets;
+  const found = new Map<string, number | KafkaError>();
+  const requests: Promise<void>[] = [];
+  for (const wanted = [...unlisted.values()]; wanted.length > 0; await slices.pause()) {
+    requests.push(listOffsetsInto(found, brokerClient, image(), wanted.splice(0, MAX_PER_REQUEST), timestamp));
   }
+  await waitAtMost(clock, PEER_TIMEOUT_MS, Promise.all(requests));
+  for (const [at, name] of remote) {
+    const offset = found.get(name);
+    if (typeof offset === 'number') offsets[at] = offset;
+  }
+  return offsets;
+}
 
-  async #addAges(partitions: readonly PartitionLag[]): Promise<void> {
-    const { nodeId, brokerClient, image, clock } = this.#ports;
-    const searches = Array.from(byLeader(image(), partitions), async ([leader, led]) => {
-      const positions = led.map(({ topic, partition, offset, done }) => {
-        return { topic, partition, offset: Number.isNaN(offset) ? done : offset };
-      });
-      const records =
-        leader === nodeId
-          ? await this.#nextRecords.find(positions)
-          : (await brokerClient.send(leader, FIND_NEXT_RECORDS, { positions })).records;
-
-      for (const [at, { offset, timestamp }] of records.entries()) {
-        const each = led[at]!;
-        // The marker that ends a transaction has an offset, which most clients never commit.
-        if (offset >= each.end) each.lag = 0;
-        each.ageMs = each.lag === 0 ? 0 : Math.max(0, clock.now() - timestamp);
-      }
+async function addAges(ports: MeterPorts, partitions: readonly PartitionLag[]): Promise<void> {
+  const { nodeId, brokerClient, image, clock } = ports;
+  const searches = Array.from(byLeader(image(), partitions), async ([leader, led]) => {
+    const positions = led.map(({ topic, partition, offset, done }) => {
+      return { topic, partition, offset: Number.isNaN(offset) ? done : offset };
     });
-    // The ages stay unknown if a leader is unreachable, or runs Apache Kafka.
-    if (searches.length > 0) await waitAtMost(clock, SEARCH_TIMEOUT_MS + 500, Promise.allSettled(searches));
-  }
+    const records =
+      leader === nodeId
+        ? await ports.nextRecords.find(positions)
+        : (await brokerClient.send(leader, FIND_NEXT_RECORDS, { positions })).records;
+
+    for (const [at, { offset, timestamp }] of records.entries()) {
+      const each = led[at]!;
+      // The marker that ends a transaction has an offset, which most clients never commit.
+      if (offset >= each.end) each.lag = 0;
+      each.ageMs = each.lag === 0 ? 0 : Math.max(0, clock.now() - timestamp);
+    }
+  });
+  // The ages stay unknown if a leader is unreachable, or runs Apache Kafka.
+  if (searches.length > 0) await waitAtMost(clock, SEARCH_TIMEOUT_MS + 500, Promise.allSettled(searches));
 }
 
 function withoutEnds(group: GroupPositions): GroupLag {

@@ -7,7 +7,7 @@ import type { GroupPositions } from '../coordinator/group/group-positions.ts';
 import { toCoordinatorError } from '../coordinator/runtime/errors.ts';
 import type { BrokerContext } from '../handlers/context.ts';
 import { LagHistory, type LagSeries, type Rates, UNKNOWN_RATES } from './lag-history.ts';
-import { type GroupLag, LagMeter, totalsOf } from './lag-meter.ts';
+import { type GroupLag, measureLag, totalsOf } from './lag-meter.ts';
 import { NextRecords } from './next-records.ts';
 import type { LagPorts } from './ports.ts';
 import { type RisingLag, riseOf } from './rising-lag.ts';
@@ -38,8 +38,7 @@ interface SampledGroup {
 export class LagMonitor {
   readonly nextRecords: NextRecords;
   readonly traffic: TopicTraffic;
-  readonly #ports: LagPorts;
-  readonly #meter: LagMeter;
+  readonly #ports: LagPorts & { readonly nextRecords: NextRecords };
   #groups = new Map<string, SampledGroup>();
   /** The groups whose offsets were reset since the current or last sample began. */
   readonly #altered = new Set<string>();
@@ -50,10 +49,9 @@ export class LagMonitor {
   #timer: Timer | undefined;
 
   constructor(ports: LagPorts) {
-    this.#ports = ports;
     this.nextRecords = new NextRecords(ports);
     this.traffic = new TopicTraffic(ports);
-    this.#meter = new LagMeter(ports, this.nextRecords);
+    this.#ports = { ...ports, nextRecords: this.nextRecords };
     ports.limits.watch('lag-histories', () => ({ used: this.#usage.histories, max: MAX_HISTORIES }));
     ports.limits.watch('lag-partitions', () => ({ used: this.#usage.partitions, max: MAX_PARTITIONS }));
   }
@@ -82,7 +80,7 @@ export class LagMonitor {
 
   /** Measures the current lag. Omits the groups that do not exist, or that another broker coordinates. */
   async measure(groupIds: readonly string[]): Promise<GroupLag[]> {
-    return this.#meter.measure(await Array.fromAsync(this.#positionsOf(groupIds)));
+    return measureLag(this.#ports, await Array.fromAsync(this.#positionsOf(groupIds)));
   }
 
   async *#positionsOf(groupIds: readonly string[]): AsyncGenerator<GroupPositions> {
@@ -155,7 +153,7 @@ export class LagMonitor {
       this.#rising = this.#rising.filter(({ groupId }) => !this.#altered.has(groupId));
       this.#altered.clear();
       const monotonicMs = this.#ports.clock.monotonic();
-      await this.#record(tick, monotonicMs, await this.#meter.measure(await this.#positionsWithinLimits()));
+      await this.#record(tick, monotonicMs, await measureLag(this.#ports, await this.#positionsWithinLimits()));
     } finally {
       this.#isSampling = false;
     }

@@ -26,6 +26,11 @@ import { Incidents, WriteCollector } from './writes.ts';
 const KAFKAJS_API_VERSIONS = 2;
 const JAVA_CLIENT_ID = /^(consumer|producer|adminclient|connector)-|StreamThread/;
 
+/** What an examination reads: the state of the broker, and what the collectors have recorded. */
+export interface Sources extends DiagnosticsPorts {
+  readonly collectors: Collectors;
+}
+
 /** Passes each completed request to the collectors that need it. */
 export class Collectors {
   readonly clients = new ClientTable((link) => this.#closed(link));
