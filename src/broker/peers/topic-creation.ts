@@ -114,7 +114,8 @@ export class TopicCreation implements TopicCreationPort {
 
   async #createOne(topic: CreatableTopic): Promise<AutoCreation> {
     const { name } = topic;
-    const error = await this.#refusalOf(topic);
+    // The controller may reject the whole request, rather than return an error for the topic.
+    const error = await this.#options.controller.createTopic(topic).catch(toKafkaError);
     if (error === null) this.#options.logger.info({ topic: name }, `automatically created the topic ${name}`);
     // Another broker or client may have created the topic concurrently, which counts as success.
     if (error === null || error.error === 'TOPIC_ALREADY_EXISTS') {
@@ -133,15 +134,6 @@ export class TopicCreation implements TopicCreationPort {
   #applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
     const { clock, applied } = this.#options;
     return waitAtMost(clock, KNOWN_WITHIN_MS, applied(isAwaited));
-  }
-
-  async #refusalOf(topic: CreatableTopic): Promise<KafkaError | null> {
-    try {
-      return await this.#options.controller.createTopic(topic);
-    } catch (failure) {
-      // The controller rejected the whole request, rather than returning an error for the topic.
-      return toKafkaError(failure);
-    }
   }
 
   /**

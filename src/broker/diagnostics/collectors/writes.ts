@@ -3,6 +3,7 @@ import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batc
 import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
 import { PRODUCE } from '../../../../protocol/schema/00-produce.ts';
 import type { INIT_PRODUCER_ID } from '../../../../protocol/schema/22-init-producer-id.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ExchangeOf, ObservedRequest } from '../../dispatch/observation.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type Incident, type OpenTransaction, RECENT_MS } from '../evidence.ts';
@@ -265,12 +266,8 @@ export class WriteCollector {
   }
 
   #producerOf(link: Link): Producer {
-    let producer = this.#producers.get(link);
-    if (producer === undefined) {
-      producer = { client: link.client.sender, isConnected: !link.isClosed, onlyTopic: undefined };
-      this.#producers.set(link, producer);
-    }
-    return producer;
+    const create = (): Producer => ({ client: link.client.sender, isConnected: !link.isClosed, onlyTopic: undefined });
+    return getOrInsert(this.#producers, link, create);
   }
 
   reset(): void {

@@ -1,4 +1,3 @@
-import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import type { KeySample } from '../evidence.ts';
 import { nameOf, termsOf } from '../libraries.ts';
 import { type Detection, type Detector, found, showRecord } from './detector.ts';
@@ -9,16 +8,16 @@ import { type Detection, type Detector, found, showRecord } from './detector.ts'
  */
 export const keySplit: Detector = ({ keys, partitionCount }) => {
   const current = keys.filter((sample) => sample.partitionCount === partitionCount(sample.topic));
-  const byTopic = groupByTopic(current.map((sample) => [sample.topic, sample] as const));
-  return byTopic.flatMap(([topic, samples]) => ofTopic(topic, samples) ?? []);
+  const byTopic = Map.groupBy(current, ({ topic }) => topic);
+  return [...byTopic].flatMap(([topic, samples]) => ofTopic(topic, samples) ?? []);
 };
 
 type Producer = ReturnType<typeof combined>;
 
 function ofTopic(topic: string, samples: readonly KeySample[]): Detection | undefined {
   // In a cluster, each leader has a part of a producer's sample.
-  const byClient = groupByTopic(samples.map((each) => [JSON.stringify(each.client), each] as const));
-  const producers = byClient.map(([, parts]) => combined(parts)).filter(({ isSpreading }) => !isSpreading);
+  const byClient = Map.groupBy(samples, ({ client }) => JSON.stringify(client));
+  const producers = Array.from(byClient.values(), combined).filter(({ isSpreading }) => !isSpreading);
 
   for (const usual of producers.filter(usesKnownHash)) {
     for (const other of producers) {

@@ -1,4 +1,3 @@
-import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import type { GroupView } from '../evidence.ts';
 import { applicationOf, nameOf, type Sender, termsOf } from '../libraries.ts';
 import { type Detection, type Detector, found } from './detector.ts';
@@ -65,6 +64,6 @@ function shortVisits({ history: { memberships } }: GroupView, nowMs: number) {
 }
 
 function mostOften<T extends { readonly client: Sender }>(events: readonly T[]): T[] | undefined {
-  const byApplication = groupByTopic(events.map((event) => [applicationOf(event.client), event] as const));
-  return byApplication.map(([, own]) => own).find(({ length }) => length >= MIN_REBALANCES);
+  const byApplication = Map.groupBy(events, ({ client }) => applicationOf(client));
+  return byApplication.values().find(({ length }) => length >= MIN_REBALANCES);
 }

@@ -1,4 +1,4 @@
-import { groupByTopic, partitionName } from '../../../../protocol/topic-partition.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { count } from '../../../common/text/wording.ts';
 import {
   type Evidence,
@@ -44,8 +44,8 @@ interface Stall extends Stop {
 export const stalledConsumer: Detector = (evidence) =>
   evidence.groups.filter(hasSeenCommits).flatMap((group) => {
     const stalls = group.partitions.flatMap((each) => stallOf(group, each, evidence) ?? []);
-    const byCause = groupByTopic(stalls.map((stall) => [stall.cause, stall] as const));
-    return byCause.map(([, same]) => describe(group, same, evidence));
+    const byCause = Map.groupBy(stalls, ({ cause }) => cause);
+    return Array.from(byCause.values(), (same) => describe(group, same, evidence));
   });
 
 function stallOf({ members }: GroupView, view: GroupPartition, evidence: Evidence): Stall | undefined {

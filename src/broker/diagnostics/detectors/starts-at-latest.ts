@@ -1,4 +1,3 @@
-import { groupByTopic } from '../../../../protocol/topic-partition.ts';
 import { suggest } from '../../../common/text/advice.ts';
 import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
@@ -20,8 +19,8 @@ function ofGroup(group: GroupView, { isFinal }: Evidence): Detection[] {
     return { ...partition, reads, skipped };
   });
 
-  const byTopic = groupByTopic(partitions.map((each) => [each.topic, each] as const));
-  return byTopic.flatMap(([topic, ofTopic]) => {
+  const byTopic = Map.groupBy(partitions, ({ topic }) => topic);
+  return [...byTopic].flatMap(([topic, ofTopic]) => {
     const first = ofTopic.find(({ skipped }) => skipped > 0);
     const client = (first?.owner ?? first?.start?.member)?.client;
     if (client === undefined) return [];
