@@ -31,7 +31,7 @@ import type { Log } from '../log/log.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { ClientMetrics } from '../metrics/client-metrics.ts';
 import { MirrorWatch } from '../mirroring/watch.ts';
-import { openOwnClient } from '../peers/admin-client.ts';
+import { openAdminClient } from '../peers/admin-client.ts';
 import { BrokerClient } from '../peers/broker-client.ts';
 import { InternalPartition, type InternalPartitionPorts } from '../peers/internal-partition.ts';
 import { ProducerIds } from '../peers/producer-ids.ts';
@@ -226,7 +226,7 @@ function openPeers(ports: BrokerPorts, { metadata, channel, life }: ClusterMembe
 
   let client: Cluster | undefined;
   const withClient = async <T>(read: (cluster: Cluster) => Promise<T>): Promise<T> => {
-    client ??= openOwnClient(ports, metadata.image(), 'queues', (...request) => ownDispatcher.dispatch(...request));
+    client ??= openAdminClient(ports, metadata.image(), 'queues', (...request) => ownDispatcher.dispatch(...request));
     // Each use has its own connections, so that none stays open, and a slow read does not delay others.
     const child = client.createChild();
     return read(child).finally(() => child.close());

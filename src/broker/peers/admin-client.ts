@@ -8,7 +8,7 @@ import { Cluster } from '../../client/cluster.ts';
 import { type ClientConfig, clientConfig } from '../../client/connection/client-config.ts';
 import type { FrameHandler } from '../../common/net/connection.ts';
 import { type Excerpt, excerptsBy, MAX_RECORD_BYTES } from '../../common/records/excerpt.ts';
-import type { BrokerRegistration, MetadataImage } from '../metadata/image/image.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerPorts } from '../ports.ts';
 import { linkTo } from './node-client.ts';
 
@@ -25,40 +25,26 @@ export function openClient(
   return new Cluster(config, { clock, random, network, timeBudget, excerpt }, open);
 }
 
-/** Opens a Kafka client that connects to this broker's own cluster, using the inter-broker listener and credentials. */
-export function openAdminClient(ports: BrokerPorts, { brokers }: MetadataImage, purpose: string): Cluster {
-  const { config, nodeConnections } = ports;
-  const { nodeId, interBrokerListenerName: listener } = config;
-  const settings = adminSettings(ports, brokers.get(nodeId)!, purpose);
-  const { clientId, requestTimeoutMs } = settings;
-  return openClient(ports, settings, nodeConnections.to(listener, { clientId, requestTimeoutMs }));
-}
-
 /**
- * Like `openAdminClient`, but reaches this broker without a socket. A single broker need not be able to connect to its
- * own advertised address, or have credentials for it.
- * @param serve handles this broker's requests to itself
+ * Opens a Kafka client that connects to this broker's own cluster, using the inter-broker listener and credentials.
+ * @param serve if given, handles this broker's requests to itself without a socket. A single broker need not be able to
+ * connect to its own advertised address, or have credentials for it
  */
-export function openOwnClient(
+export function openAdminClient(
   ports: BrokerPorts,
   { brokers }: MetadataImage,
   purpose: string,
-  serve: FrameHandler,
+  serve?: FrameHandler,
 ): Cluster {
   const { nodeId, interBrokerListenerName: listener } = ports.config;
-  const settings = adminSettings(ports, brokers.get(nodeId)!, purpose);
-  const { clientId, requestTimeoutMs, bootstrapServers } = settings;
-  const connect = ports.nodeConnections.to(listener, { clientId, requestTimeoutMs });
+  const clientId = brokerClientId(nodeId, purpose);
+  const bootstrapServers = brokers.get(nodeId)!.endpoints.filter(({ name }) => name === listener);
+  const settings = { ...clientConfig(new Map(), () => ''), clientId, bootstrapServers };
+
+  const connect = ports.nodeConnections.to(listener, { clientId, requestTimeoutMs: settings.requestTimeoutMs });
+  if (serve === undefined) return openClient(ports, settings, connect);
   return openClient(ports, settings, async (address) => {
     const isOwn = bootstrapServers.some(({ host, port }) => host === address.host && port === address.port);
     return isOwn ? linkTo({ id: nodeId, clientId, serve }, listener) : connect(address);
   });
-}
-
-function adminSettings({ config }: BrokerPorts, { endpoints }: BrokerRegistration, purpose: string): ClientConfig {
-  return {
-    ...clientConfig(new Map(), () => ''),
-    clientId: brokerClientId(config.nodeId, purpose),
-    bootstrapServers: endpoints.filter(({ name }) => name === config.interBrokerListenerName),
-  };
 }
