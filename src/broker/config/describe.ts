@@ -46,7 +46,7 @@ export interface DynamicConfigs {
   readonly clusterDefault: ReadonlyMap<string, string>;
 }
 
-export const NO_DYNAMIC_CONFIGS: DynamicConfigs = { broker: new Map(), clusterDefault: new Map() };
+const NO_DYNAMIC_CONFIGS: DynamicConfigs = { broker: new Map(), clusterDefault: new Map() };
 
 /** All topic configs, sorted by name. `overrides` are the topic-level overrides. */
 export function describeTopicConfigs(

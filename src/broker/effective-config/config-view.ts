@@ -22,7 +22,6 @@ import {
   describeGroupConfigs,
   describeLoggers,
   describeTopicConfigs,
-  NO_DYNAMIC_CONFIGS,
 } from '../config/describe.ts';
 import { validateBrokerConfigs } from '../config/dynamic-config.ts';
 import { validateGroupConfigs } from '../config/group-config.ts';
@@ -65,6 +64,14 @@ const NO_OVERRIDES: Configs = new Map();
 interface AppliedConfigs extends DynamicConfigs {
   readonly config: BrokerConfig;
   readonly conflicts: Readonly<Record<keyof DynamicConfigs, readonly UnusableConfig[]>>;
+  /** Caches the log configs by a topic's overrides. */
+  readonly logConfigs: WeakMap<Configs, LogConfig>;
+  /**
+   * Caches the DescribeConfigs entries for each resource type. All resources that have no overrides share these entries.
+   * Entries for resources with overrides are not cached, because each set takes 11 KB and clients can create any number
+   * of such resources.
+   */
+  readonly descriptions: Map<number, ConfigEntry[]>;
 }
 
 /** Gives configs the names that they have in another Kafka release. Only test brokers have one. */
@@ -85,19 +92,6 @@ export class ConfigView {
   readonly #dialect: ConfigDialect | undefined;
   /** The cached effective configuration. It is rebuilt only after changes. */
   #current: (DynamicConfigs & { readonly applied: AppliedConfigs }) | undefined;
-  #logConfigs: { readonly of: BrokerConfig | undefined; readonly byOverrides: WeakMap<Configs, LogConfig> } = {
-    of: undefined,
-    byOverrides: new WeakMap(),
-  };
-  /**
-   * Caches the DescribeConfigs entries for each resource type until the broker configs change. All resources that have
-   * no overrides share these entries. Entries for resources with overrides are not cached, because each set takes 11 KB
-   * and clients can create any number of such resources.
-   */
-  #descriptions: DynamicConfigs & { readonly byType: Map<number, ConfigEntry[]> } = {
-    ...NO_DYNAMIC_CONFIGS,
-    byType: new Map(),
-  };
   #image: () => MetadataImage | undefined = () => undefined;
 
   constructor(config: BrokerConfig, loggers: Pick<LoggerLevels, 'levels'>, logger: Logger, dialect?: ConfigDialect) {
@@ -156,16 +150,14 @@ export class ConfigView {
    * can have thousands of logs.
    */
   logConfig(topic: string): LogConfig {
-    const current = this.current();
-    if (this.#logConfigs.of !== current) this.#logConfigs = { of: current, byOverrides: new WeakMap() };
+    const { config: current, logConfigs } = this.#dynamic();
     const stored = this.#configsOf(ConfigResourceType.TOPIC, topic);
     const corrections = configCorrections(current, topic, stored);
     const changes = [...this.#equivalents(topic), ...corrections];
     const overrides = changes.length === 0 ? stored : new Map([...stored, ...changes]);
-    const { byOverrides } = this.#logConfigs;
     // Clients cache a schema ID forever, so a power failure must not make the registry issue it again.
     const own = topic === current.schemaRegistryTopic ? new Map([['flush.messages', '1'], ...overrides]) : overrides;
-    const config = getOrInsert(byOverrides, own, () => this.#logConfigWith(own));
+    const config = getOrInsert(logConfigs, own, () => this.#logConfigWith(own));
     // Like Apache Kafka, accept but ignore `remote.storage.enable` on internal topics.
     if (config.tiering === null || !staysLocal(topic)) return config;
     return this.#logConfigWith(new Map([...own, [REMOTE_STORAGE_ENABLE, 'false']]));
@@ -428,12 +420,7 @@ export class ConfigView {
   ): ConfigEntry[] {
     const dynamic = this.#dynamic();
     if (own.size > 0) return describe(own, dynamic);
-    const { broker, clusterDefault } = this.#descriptions;
-    if (dynamic.broker !== broker || dynamic.clusterDefault !== clusterDefault) {
-      this.#descriptions = { ...dynamic, byType: new Map() };
-    }
-    const { byType } = this.#descriptions;
-    return getOrInsert(byType, resourceType, () => describe(own, dynamic));
+    return getOrInsert(dynamic.descriptions, resourceType, () => describe(own, dynamic));
   }
 
   /** The dynamic configs that this broker applies. */
@@ -442,7 +429,7 @@ export class ConfigView {
     const clusterDefault = this.#configsOf(ConfigResourceType.BROKER, '');
     const last = this.#current;
     if (last?.broker === broker && last.clusterDefault === clusterDefault) return last.applied;
-    const applied = this.#apply({ broker, clusterDefault });
+    const applied = { ...this.#apply({ broker, clusterDefault }), logConfigs: new WeakMap(), descriptions: new Map() };
     this.#current = { broker, clusterDefault, applied };
     return applied;
   }
@@ -471,7 +458,7 @@ export class ConfigView {
   }
 
   /** Applies the dynamic configs. As in Kafka, an invalid one must not prevent the broker from starting. */
-  #apply(dynamic: DynamicConfigs): AppliedConfigs {
+  #apply(dynamic: DynamicConfigs): Omit<AppliedConfigs, 'logConfigs' | 'descriptions'> {
     const altered = new Map([...dynamic.clusterDefault, ...dynamic.broker]);
     const conflicts = { broker: [], clusterDefault: [] };
     try {
