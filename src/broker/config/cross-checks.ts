@@ -20,8 +20,8 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
   checkAssignors(settings);
   checkShareLimits(settings);
   checkNetworkLimits(config, settings);
-  checkSessionTimeouts(config);
-  checkReplication(config);
+  checkNotAbove(settings, 'group.min.session.timeout.ms', 'group.max.session.timeout.ms');
+  checkReplication(config, settings);
   checkAllowedOrigins(config);
   checkInternalTopicCodecs(config);
   checkLogCleaner(config, settings);
@@ -46,22 +46,16 @@ function checkNetworkLimits(config: PlainFields, settings: Settings): void {
   }
 }
 
-function checkSessionTimeouts(config: PlainFields): void {
-  if (config.groupMinSessionTimeoutMs > config.groupMaxSessionTimeoutMs) {
-    throw new ConfigError(
-      `group.min.session.timeout.ms=${config.groupMinSessionTimeoutMs} must not be above ` +
-        `group.max.session.timeout.ms (${config.groupMaxSessionTimeoutMs}).`,
-    );
-  }
+function checkNotAbove(settings: Settings, key: string, limit: string, consequence = ''): void {
+  if (Number(settings.value(key)) <= Number(settings.value(limit))) return;
+  throw new ConfigError(
+    `${key}=${settings.text(key)} must not be above ${limit} (${settings.text(limit)})${consequence}.`,
+  );
 }
 
-function checkReplication(config: PlainFields): void {
-  if (config.replicaFetchWaitMaxMs > config.replicaLagTimeMaxMs) {
-    throw new ConfigError(
-      `replica.fetch.wait.max.ms=${config.replicaFetchWaitMaxMs} must not be above replica.lag.time.max.ms ` +
-        `(${config.replicaLagTimeMaxMs}), or followers of idle partitions will drop out of the ISR.`,
-    );
-  }
+function checkReplication(config: PlainFields, settings: Settings): void {
+  const consequence = ', or followers of idle partitions will drop out of the ISR';
+  checkNotAbove(settings, 'replica.fetch.wait.max.ms', 'replica.lag.time.max.ms', consequence);
 
   if (config.replicaSelectorClass && config.replicaSelectorClass !== RACK_AWARE_SELECTOR) {
     throw new ConfigError(
@@ -106,13 +100,7 @@ function checkLogCleaner(config: PlainFields, settings: Settings): void {
     );
   }
 
-  const minimum = 'log.cleaner.min.compaction.lag.ms';
-  const maximum = 'log.cleaner.max.compaction.lag.ms';
-  if (Number(settings.value(minimum)) > Number(settings.value(maximum))) {
-    throw new ConfigError(
-      `${minimum}=${settings.text(minimum)} must not be above ${maximum} (${settings.text(maximum)}).`,
-    );
-  }
+  checkNotAbove(settings, 'log.cleaner.min.compaction.lag.ms', 'log.cleaner.max.compaction.lag.ms');
 }
 
 function isOrigin(text: string): boolean {
