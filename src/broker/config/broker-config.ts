@@ -3,10 +3,9 @@ import type { ImplementedKey } from '../../common/config/catalogue/implemented.t
 import type { ConfigType } from '../../common/config/catalogue/key.ts';
 import type { samsaKeys } from '../../common/config/catalogue/samsa.ts';
 import type { HttpEndpoint } from '../../common/config/http-listeners.ts';
-import type { Endpoint, SecurityProtocol } from '../../common/config/listeners.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { ValueOf } from '../../common/config/value.ts';
-import type { ListenerConfig } from './listener-config.ts';
+import type { Listeners } from './listener-config.ts';
 import type { QuorumConfig } from './quorum-config.ts';
 import type { HttpAuthentication } from './security/http-authentication.ts';
 
@@ -49,23 +48,7 @@ type PlainKey = Exclude<ImplementedKey, (typeof STRUCTURED)[number]>;
 /** Has one camel-case field for each config key that Samsa implements. */
 export type PlainFields = { readonly [Key in PlainKey as CamelCase<Key>]: FieldOf<Catalogue[Key]> };
 
-export interface StructuredFields extends QuorumConfig {
-  /** All listeners, including controller listeners. */
-  readonly listeners: readonly ListenerConfig[];
-  /**
-   * The endpoints advertised to clients, excluding controller listeners. The list is empty on a controller-only node.
-   * Port 0 means that the port the listener actually binds to is advertised.
-   */
-  readonly advertisedListeners: readonly Endpoint[];
-  readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>;
-  /** The name of the listener used for traffic between brokers. Empty on a controller-only node. */
-  readonly interBrokerListenerName: string;
-  /**
-   * The endpoints that other nodes use to connect to this controller, in the order of `controller.listener.names`. The
-   * list is empty if the node has no controller listener. Port 0 is a placeholder for the port that the listener
-   * actually binds to.
-   */
-  readonly controllerEndpoints: readonly Endpoint[];
+export interface StructuredFields extends QuorumConfig, Listeners {
   /** The addresses on which the node listens for HTTP requests. */
   readonly httpListeners: readonly HttpEndpoint[];
   /**

@@ -12,11 +12,22 @@ export interface ListenerConfig extends Endpoint {
   readonly sasl?: SaslConfig;
 }
 
-interface Listeners {
+export interface Listeners {
+  /** All listeners, including controller listeners. */
   readonly listeners: readonly ListenerConfig[];
+  /**
+   * The endpoints advertised to clients, excluding controller listeners. The list is empty on a controller-only node.
+   * Port 0 means that the port the listener actually binds to is advertised.
+   */
   readonly advertisedListeners: readonly Endpoint[];
   readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>;
+  /** The name of the listener used for traffic between brokers. Empty on a controller-only node. */
   readonly interBrokerListenerName: string;
+  /**
+   * The endpoints that other nodes use to connect to this controller, in the order of `controller.listener.names`. The
+   * list is empty if the node has no controller listener. Port 0 is a placeholder for the port that the listener
+   * actually binds to.
+   */
   readonly controllerEndpoints: readonly Endpoint[];
 }
 

@@ -1,8 +1,8 @@
 /** Keeps retention and compaction from deleting the contents of system topics, whoever configures them (ADR 0069). */
 import { hasSafeguard } from '../../common/config/safeguards.ts';
-import { REMOTE_METADATA_TOPIC, RETAINED, SystemTopics } from '../../common/config/system-topics.ts';
+import { holdsBrokerState, REMOTE_METADATA_TOPIC, RETAINED, SystemTopics } from '../../common/config/system-topics.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { REMOTE_STORAGE_ENABLE, staysLocal } from './tiered-storage.ts';
+import { REMOTE_STORAGE_ENABLE } from './tiered-storage.ts';
 import { topicTexts } from './topic-config.ts';
 
 type Configs = ReadonlyMap<string, string>;
@@ -19,7 +19,7 @@ export function configCorrections(broker: BrokerConfig, topic: string, overrides
 
   const text = topicTexts(broker.settings, overrides);
   // A schemas topic that is already tiered cannot be compacted, so only unlimited retention preserves it.
-  const isTiered = !staysLocal(topic) && text(REMOTE_STORAGE_ENABLE) === 'true';
+  const isTiered = !holdsBrokerState(topic) && text(REMOTE_STORAGE_ENABLE) === 'true';
   const required = isTiered ? RETAINED : new SystemTopics(broker.schemaRegistryTopic).requiredConfigs(topic);
   for (const key of ['cleanup.policy', 'retention.ms', 'retention.bytes'] as const) {
     const value = required[key];

@@ -31,13 +31,6 @@ const UNITS = ['bytes', 'ms'] as const;
 const SYSTEM_ENABLE = 'remote.log.storage.system.enable';
 
 /**
- * Whether the topic is an internal topic, whose data always stays on local disk and is never moved to remote storage.
- */
-export function staysLocal(topic: string): boolean {
-  return holdsBrokerState(topic);
-}
-
-/**
  * Whether this node has remote storage. Setting `remote.log.storage.system.enable` is optional, but setting it to
  * `false` disables remote storage.
  */
@@ -135,7 +128,7 @@ function tieredTopicError(broker: BrokerConfig, topic: string, text: TopicText, 
   if (isCompacted(text)) {
     return 'A topic cannot be both compacted and tiered. Remove compact from cleanup.policy, or leave remote.storage.enable off.';
   }
-  if (staysLocal(topic)) {
+  if (holdsBrokerState(topic)) {
     return `The internal topic ${topic} must stay on local disks. Leave remote.storage.enable off.`;
   }
   const differing = UNITS.find(

@@ -5,6 +5,7 @@
 import type { ErrorName } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { RisingLag } from '../lag/rising-lag.ts';
+import type { JobLoss } from '../peers/queues/queue-retention.ts';
 import type { AccessDecision } from '../security/authorizer.ts';
 import type { Sender } from './libraries.ts';
 
@@ -246,13 +247,6 @@ export interface BlockedQueue extends TopicPartition {
   readonly sinceMs: number;
 }
 
-/** Unfinished jobs or dead letters of a queue that an explicit retention has deleted. */
-export interface DeletedJobs extends TopicPartition {
-  readonly groupId: string;
-  readonly kind: string;
-  readonly count: number;
-}
-
 export interface Evidence {
   /** Set only in a test broker that presents a chosen Kafka release. */
   readonly unmetNeeds?: readonly UnmetNeed[] | undefined;
@@ -270,7 +264,8 @@ export interface Evidence {
   readonly tailing: readonly (TopicReader & { readonly logs: readonly PartitionView[] })[];
   readonly queues: readonly BlockedQueue[];
   readonly risingLags: readonly RisingLag[];
-  readonly deletedJobs: readonly DeletedJobs[];
+  /** Unfinished jobs or dead letters of queues that an explicit retention has deleted. */
+  readonly deletedJobs: readonly JobLoss[];
   readonly failures: readonly Failure[];
   readonly incidents: readonly Incident[];
   /** The samples of all brokers, for the topics that this broker has sampled. */

@@ -1,25 +1,20 @@
 import type { LocalClient } from '../../client/local/local-client.ts';
-import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { Clock } from '../../common/platform/clock.ts';
-import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import type { LagMonitor } from '../lag/lag-monitor.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import type { QueueRetention } from '../peers/queues/queue-retention.ts';
 import type { TransactionWatch } from '../peers/transaction-watch.ts';
+import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { SharePartitions } from '../share/share-partitions.ts';
 
 /** The parts of the broker that diagnostics depend on. All are read-only, except for `groups.leave`. */
-export interface DiagnosticsPorts {
-  readonly config: BrokerConfig;
+export interface DiagnosticsPorts extends Pick<BrokerPorts, 'config' | 'timeBudget' | 'loggers'> {
   /** Real time, even in tests that advance the broker's clock: clients do not experience that jump. */
   readonly clock: Clock;
-  readonly timeBudget: TimeBudget;
-  readonly loggers: LoggerLevels;
   readonly authorizer: Authorizer | null;
   readonly image: () => MetadataImage;
   readonly replicas: Pick<ReplicaManager, 'find' | 'all'>;

@@ -28,7 +28,7 @@ import { validateGroupConfigs } from '../config/group-config.ts';
 import { AUTHORIZER_KEYS } from '../config/security/authorizer-config.ts';
 import type { CheckedConfigs, UnusableConfig } from '../config/stored-configs.ts';
 import { configCorrections, isProtectedTopic } from '../config/system-topic-configs.ts';
-import { REMOTE_STORAGE_ENABLE, staysLocal } from '../config/tiered-storage.ts';
+import { REMOTE_STORAGE_ENABLE } from '../config/tiered-storage.ts';
 import {
   brokerDefault,
   logConfigFor,
@@ -159,7 +159,7 @@ export class ConfigView {
     const own = topic === current.schemaRegistryTopic ? new Map([['flush.messages', '1'], ...overrides]) : overrides;
     const config = getOrInsert(logConfigs, own, () => this.#logConfigWith(own));
     // Like Apache Kafka, accept but ignore `remote.storage.enable` on internal topics.
-    if (config.tiering === null || !staysLocal(topic)) return config;
+    if (config.tiering === null || !holdsBrokerState(topic)) return config;
     return this.#logConfigWith(new Map([...own, [REMOTE_STORAGE_ENABLE, 'false']]));
   }
 

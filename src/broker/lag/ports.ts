@@ -1,20 +1,13 @@
-import type { TimeBudget } from '../../common/async/time-budget.ts';
-import type { BufferPool } from '../../common/collections/buffer-pool.ts';
-import type { Limits } from '../../common/metrics/limits.ts';
-import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import type { Persister } from '../coordinator/share/persister.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
+import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 
-export interface LagPorts {
+export interface LagPorts extends Pick<BrokerPorts, 'clock' | 'timeBudget' | 'buffers' | 'limits'> {
   readonly nodeId: number;
-  readonly clock: Clock;
-  readonly timeBudget: TimeBudget;
-  readonly buffers: BufferPool;
-  readonly limits: Limits;
   readonly logger: Logger;
   readonly image: () => MetadataImage;
   readonly replicas: Pick<ReplicaManager, 'find' | 'all' | 'totalTraffic'>;

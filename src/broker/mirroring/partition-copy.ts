@@ -3,8 +3,6 @@ import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { checkSourceBatch, mirrorAppends } from '../../../protocol/samsa/mirror.ts';
 import { deletedBefore } from '../../admin/copy/copy-summary.ts';
 import { GRACE_PERIOD_MS } from '../../admin/mirror/metadata-sync.ts';
-import type { Clock } from '../../common/platform/clock.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
 import { abortMarkers, adoptBatch } from '../log/appends/mirror-batches.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -51,10 +49,7 @@ export class PartitionCopy {
    * the local copy, after which nothing more is appended.
    */
   failure: string | null = null;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
-  readonly #buffers: BrokerPorts['buffers'];
-  readonly #timeBudget: BrokerPorts['timeBudget'];
+  readonly #ports: BrokerPorts;
   readonly #losses: Losses;
   readonly #closing: AbortSignal;
   #leader: SourceLeader | undefined;
@@ -72,22 +67,13 @@ export class PartitionCopy {
   /**
    * @param closing ends the copy, even in the middle of a response
    */
-  constructor(
-    partition: Partition,
-    sourceTopicId: string,
-    { clock, loggers, buffers, timeBudget }: BrokerPorts,
-    losses: Losses,
-    closing: AbortSignal,
-  ) {
+  constructor(partition: Partition, sourceTopicId: string, ports: BrokerPorts, losses: Losses, closing: AbortSignal) {
     this.#closing = closing;
     this.#losses = losses;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;
     this.sourceTopicId = sourceTopicId;
-    this.#clock = clock;
-    this.#logger = loggers.named('samsa.replication');
-    this.#buffers = buffers;
-    this.#timeBudget = timeBudget;
+    this.#ports = ports;
   }
 
   /** The partition's leader in the source; undefined until it has been looked up. */
@@ -138,7 +124,7 @@ export class PartitionCopy {
    * mismatch persists, mirroring of the partition fails permanently.
    */
   reportMismatch(reason: string): void {
-    const nowMs = this.#clock.monotonic();
+    const nowMs = this.#ports.clock.monotonic();
     this.#mismatchSinceMs ??= nowMs;
     this.interrupt(reason);
     if (nowMs - this.#mismatchSinceMs >= GRACE_PERIOD_MS) this.failure = reason;
@@ -149,7 +135,7 @@ export class PartitionCopy {
    * once the topic has been missing for long enough.
    */
   missing(reason: string): void {
-    const nowMs = this.#clock.monotonic();
+    const nowMs = this.#ports.clock.monotonic();
     this.#missingSinceMs ??= nowMs;
     this.interrupt(reason);
     if (nowMs - this.#missingSinceMs < GRACE_PERIOD_MS) return;
@@ -201,7 +187,7 @@ export class PartitionCopy {
     const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
     if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');
 
-    if (partition.log.logEndOffset >= highWatermark) this.#caughtUpAtMs = this.#clock.now();
+    if (partition.log.logEndOffset >= highWatermark) this.#caughtUpAtMs = this.#ports.clock.now();
     this.#sourceEndOffset = highWatermark;
     this.problem = null;
   }
@@ -223,7 +209,8 @@ export class PartitionCopy {
     if (from >= sourceStartOffset) return;
     await this.#losses.storeGap(from, sourceStartOffset);
     this.#reportedOffset = sourceStartOffset;
-    this.#logger.warn({ partition: name }, deletedBefore('mirrored', name, from, sourceStartOffset));
+    const logger = this.#ports.loggers.named('samsa.replication');
+    logger.warn({ partition: name }, deletedBefore('mirrored', name, from, sourceStartOffset));
   }
 
   /**
@@ -233,7 +220,7 @@ export class PartitionCopy {
   async #reportOvertaken(batches: readonly BatchView[], from: number): Promise<void> {
     const { log } = this.partition;
     if (!log.config.cleanupPolicy.has('compact')) return;
-    const nowMs = this.#clock.now();
+    const nowMs = this.#ports.clock.now();
     if (log.logEndOffset === 0) this.#caughtUpAtMs = nowMs;
     this.#caughtUpAtMs ??= (await log.lastModifiedMs()) ?? nowMs;
     if (nowMs - this.#caughtUpAtMs <= log.config.deleteRetentionMs) return;
@@ -249,10 +236,10 @@ export class PartitionCopy {
   async #abortInGap(from: number, to: number): Promise<number> {
     const { log } = this.partition;
     const end = Math.min(to, from + log.producers.ongoingCount);
-    const slices = this.#timeBudget.slices().begin();
+    const slices = this.#ports.timeBudget.slices().begin();
     let offset = from;
     while (offset < end && this.isCurrent) {
-      const markers = abortMarkers(log.producers, offset, this.#clock.now(), end - offset);
+      const markers = abortMarkers(log.producers, offset, this.#ports.clock.now(), end - offset);
       if (markers.length === 0) break;
       await this.#append('abort', Buffer.concat(markers));
       offset += markers.length;
@@ -271,7 +258,7 @@ export class PartitionCopy {
     if (log.logStartOffset === endOffset || theirs.magic < 2) return true;
     const { records } = await log.read(endOffset - 1, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
     const [ours] = allBatches(Buffer.concat(records));
-    for (const buffer of records) this.#buffers.release(buffer);
+    for (const buffer of records) this.#ports.buffers.release(buffer);
     if (ours === undefined) return true;
     adoptBatch(theirs, ours.partitionLeaderEpoch);
     const fields = ['baseOffset', 'producerId', 'producerEpoch', 'baseSequence'] as const;

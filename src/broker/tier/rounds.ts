@@ -1,13 +1,8 @@
 import { exponentialBackoff } from '../../common/async/retry.ts';
-import type { Clock, Timer } from '../../common/platform/clock.ts';
-import type { Random } from '../../common/platform/random.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
+import type { Timer } from '../../common/platform/clock.ts';
+import type { TierPorts } from './ports.ts';
 
-export interface RoundsPorts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly config: () => BrokerConfig;
-}
+export type RoundsPorts = Pick<TierPorts, 'clock' | 'random' | 'config'>;
 
 /** Runs a background task periodically and when woken, and retries failures with backoff. Runs never overlap. */
 export class Rounds {

@@ -9,19 +9,16 @@ import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
-import type { Random } from '../../common/platform/random.ts';
-import { openStore, type StorePorts } from '../../common/storage/open-store.ts';
+import { openStore } from '../../common/storage/open-store.ts';
 import { type Store, StoreError } from '../../common/storage/store.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { FetchMemory } from '../replication/fetch-memory.ts';
 import type { ParkedRequests } from '../replication/parked-requests.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
-import type { SegmentRepair } from '../replication/segment-repair.ts';
 import type { RemoteSegment } from './metadata/records.ts';
 import { MetadataTopic, type MetadataTopicPorts } from './metadata-topic.ts';
-import { SegmentStorage, type SegmentStorageOptions } from './objects/segment-storage.ts';
+import { SegmentStorage } from './objects/segment-storage.ts';
 import { TieredPartition } from './partitions/tiered-partition.ts';
 import type { TierPorts } from './ports.ts';
 import { RemoteReads } from './remote-reads.ts';
@@ -32,15 +29,11 @@ import { StorePresence } from './store-presence.ts';
 export interface TierOptions
   extends MetadataTopicPorts,
     Pick<LeftoversPorts, 'catchUpWithController'>,
-    Pick<TierPorts, 'expiryClock'> {
-  /** The effective configuration. */
-  readonly config: () => BrokerConfig;
+    Pick<TierPorts, 'expiryClock' | 'config' | 'random' | 'repair'> {
   readonly fs: FileSystem;
-  readonly random: Random;
   readonly replicas: Pick<ReplicaManager, 'all' | 'onPartitionChange'>;
   readonly parked: Pick<ParkedRequests, 'checkAndComplete'>;
   readonly fetchMemory: FetchMemory;
-  readonly repair: SegmentRepair;
   readonly buffers: BufferPool;
   /** Overrides the store configured by `samsa.remote.storage`, for simulations. */
   readonly store?: Store | undefined;
@@ -70,7 +63,16 @@ export class Tier {
     setMaxListeners(0, closing.signal);
     const paceDownload = paced(clock, () => config().remoteLogManagerFetchMaxBytesPerSecond);
     const pace = (bytes: number): Promise<void> => paceDownload(bytes, closing.signal);
-    return new Tier(options, await openSegmentStorage(config(), { fs, clock, logger, buffers, store, pace }), closing);
+    const storage = new SegmentStorage({
+      fs,
+      logger,
+      buffers,
+      pace,
+      store: store ?? (await openStore(config(), { fs, clock })),
+      cacheDirectory: config().logDirs[0]!,
+      cacheBytes: config().samsaRemoteStorageCacheBytes,
+    });
+    return new Tier(options, storage, closing);
   }
 
   private constructor(options: TierOptions, storage: SegmentStorage, closing: AbortController) {
@@ -172,21 +174,6 @@ export class Tier {
     this.#ports.reads.close();
     await this.#ports.storage.close();
   }
-}
-
-interface StoragePorts extends StorePorts, Pick<SegmentStorageOptions, 'logger' | 'buffers' | 'blockBytes' | 'pace'> {
-  /** Overrides the store configured by `samsa.remote.storage`, for simulations. */
-  readonly store?: Store | undefined;
-}
-
-/** Opens the segment storage, with its cache in the first log directory. Throws a `StoreError` for invalid settings. */
-async function openSegmentStorage(config: BrokerConfig, ports: StoragePorts): Promise<SegmentStorage> {
-  return new SegmentStorage({
-    ...ports,
-    store: ports.store ?? (await openStore(config, ports)),
-    cacheDirectory: config.logDirs[0]!,
-    cacheBytes: config.samsaRemoteStorageCacheBytes,
-  });
 }
 
 /** Returns a function that waits until more bytes may be transferred. The limit may change at any time. */

@@ -8,7 +8,7 @@ import { listenerPrefix } from '../../../common/config/listener-values.ts';
 import type { Endpoint } from '../../../common/config/listeners.ts';
 import type { Settings } from '../../../common/config/settings.ts';
 import { type SslConfig, sslConfig } from '../../../common/security/ssl-config.ts';
-import type { ListenerConfig } from '../listener-config.ts';
+import type { ListenerConfig, Listeners } from '../listener-config.ts';
 import { controllerListenerNames } from '../listener-config.ts';
 import { type SaslConfig, saslConfig } from './sasl-config.ts';
 
@@ -41,12 +41,6 @@ const SCRAM_USERS: HttpAuthentication['mechanisms'] = scramMechanisms.map(({ nam
   maxReauthMs: 0,
 }));
 
-export interface KnownListeners {
-  readonly listeners: readonly ListenerConfig[];
-  readonly advertisedListeners: readonly Endpoint[];
-  readonly interBrokerListenerName: string;
-}
-
 /**
  * Returns null if no login is required. If `http.authentication.method` is unset, a login is required whenever any
  * listener requires authentication, so that HTTP cannot bypass it. Throws `ConfigError`.
@@ -55,7 +49,7 @@ export interface KnownListeners {
  */
 export function httpAuthentication(
   settings: Settings,
-  { listeners, advertisedListeners, interBrokerListenerName }: KnownListeners,
+  { listeners, advertisedListeners, interBrokerListenerName }: Listeners,
   current = settings,
 ): HttpAuthentication | null {
   const method = settings.text('http.authentication.method');

@@ -2,7 +2,7 @@ import { partitionName, type TopicPartition } from '../../../../protocol/topic-p
 import { suggest } from '../../../common/text/advice.ts';
 import { count, shellCommand } from '../../../common/text/wording.ts';
 import {
-  type DeletedJobs,
+  type Evidence,
   type FetchHistory,
   type GroupPartition,
   type GroupView,
@@ -23,7 +23,7 @@ export const deletedBeforeRead: Detector = ({ groups, troubled, deletedJobs, now
   ...deletedJobs.map(ofQueue),
 ];
 
-function ofQueue({ kind, count: total, ...place }: DeletedJobs): Detection {
+function ofQueue({ kind, count: total, ...place }: Evidence['deletedJobs'][number]): Detection {
   const text = `Retention has deleted ${count(total, kind)} of queue ${place.groupId} from ${partitionName(place)}.`;
   const advice = 'Raise or remove retention.ms and retention.bytes. The default retention keeps jobs and dead letters.';
   const commands = [suggest("See the topic's configs", shellCommand`samsa config get topic ${place.topic} --all`)];
