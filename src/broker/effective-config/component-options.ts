@@ -26,24 +26,13 @@ export function groupCoordinatorConfig(
   ofGroups: Pick<GroupCoordinatorConfig, 'groupNumber' | 'rackAwareTags'>,
 ): GroupCoordinatorConfig {
   return {
-    minSessionTimeoutMs: config.groupMinSessionTimeoutMs,
-    maxSessionTimeoutMs: config.groupMaxSessionTimeoutMs,
-    maxSize: config.groupMaxSize,
-    initialRebalanceDelayMs: config.groupInitialRebalanceDelayMs,
-    appendLingerMs: config.groupCoordinatorAppendLingerMs,
-    offsetMetadataMaxBytes: config.offsetMetadataMaxBytes,
+    ...config,
     offsetsRetentionMs: config.offsetsRetentionMinutes * MINUTE_MS,
-    offsetsRetentionCheckIntervalMs: config.offsetsRetentionCheckIntervalMs,
     offsetsCommitTimeoutMs: OFFSETS_COMMIT_TIMEOUT_MS,
-    offsetsLoadBufferSize: config.offsetsLoadBufferSize,
     compression: compressionType(config.offsetsTopicCompressionCodec),
     consumerAssignors: assignorNames(config.settings, 'group.consumer.assignors'),
-    consumerMaxSize: config.groupConsumerMaxSize,
     // The cast is safe, because config validation allows only these values (ignoring case).
     consumerMigrationPolicy: config.groupConsumerMigrationPolicy.toLowerCase() as MigrationPolicy,
-    regexRefreshIntervalMs: config.groupConsumerRegexRefreshIntervalMs,
-    shareMaxSize: config.groupShareMaxSize,
-    streamsMaxSize: config.groupStreamsMaxSize,
     ...ofGroups,
   };
 }

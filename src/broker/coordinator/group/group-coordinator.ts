@@ -107,7 +107,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
     super(options, {
       topic: GROUP_METADATA_TOPIC,
       serde: groupRecordSerde(() => image().features.get(METADATA_VERSION) ?? NEW_CLUSTER_VERSION),
-      appendLingerMs: config.appendLingerMs,
+      appendLingerMs: config.groupCoordinatorAppendLingerMs,
       writeTimeoutMs: config.offsetsCommitTimeoutMs,
       compression: config.compression,
       loadBufferBytes: config.offsetsLoadBufferSize,
@@ -160,9 +160,9 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
    */
   async join(request: JoinRequest): Promise<JoinResult> {
     const { groupId, memberId, sessionTimeoutMs } = request;
-    const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#options.config;
+    const { groupMinSessionTimeoutMs, groupMaxSessionTimeoutMs } = this.#options.config;
     if (groupId === '') return { error: 'INVALID_GROUP_ID', memberId };
-    if (sessionTimeoutMs < minSessionTimeoutMs || sessionTimeoutMs > maxSessionTimeoutMs) {
+    if (sessionTimeoutMs < groupMinSessionTimeoutMs || sessionTimeoutMs > groupMaxSessionTimeoutMs) {
       return { error: 'INVALID_SESSION_TIMEOUT', memberId };
     }
     if (request.protocols.length > MAX_PROTOCOLS) return { error: 'INCONSISTENT_GROUP_PROTOCOL', memberId };

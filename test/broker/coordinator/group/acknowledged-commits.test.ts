@@ -14,7 +14,7 @@ const KEYS = ['orders-0', 'orders-1', 'orders-2'];
 async function run(seed: number): Promise<void> {
   const random = seededRandom(seed);
   const below = (limit: number): number => Math.floor(random.float() * limit);
-  const fixture = await GroupFixture.elected({ appendLingerMs: below(3) - 1 });
+  const fixture = await GroupFixture.elected({ groupCoordinatorAppendLingerMs: below(3) - 1 });
   const { writer, coordinator, clock } = fixture;
   const acknowledged = new Map<string, number>();
   const attempted = new Map<string, number>();

@@ -72,7 +72,7 @@ describe('JoinGroup', () => {
   });
 
   it('extends the initial rebalance by group.initial.rebalance.delay.ms while members are joining', async () => {
-    const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 3000 });
+    const fixture = await GroupFixture.elected({ groupInitialRebalanceDelayMs: 3000 });
     const first = fixture.joinWithId({ rebalanceTimeoutMs: 7000 });
     await settled();
     await fixture.clock.advance(2000);
@@ -86,7 +86,7 @@ describe('JoinGroup', () => {
   });
 
   it('completes the initial rebalance after the rebalance timeout, even if members are still joining', async () => {
-    const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 3000 });
+    const fixture = await GroupFixture.elected({ groupInitialRebalanceDelayMs: 3000 });
     const joining = [];
     for (let second = 0; second < 7; second++) {
       joining.push(fixture.joinWithId({ rebalanceTimeoutMs: 7000 }));
@@ -129,14 +129,14 @@ describe('JoinGroup', () => {
   });
 
   it('rejects new members when the group is full', async () => {
-    const fixture = await GroupFixture.elected({ maxSize: 2 });
+    const fixture = await GroupFixture.elected({ groupMaxSize: 2 });
     const { leader, generationId } = await fixture.stable(2);
     expect((await fixture.join()).error).toBe('GROUP_MAX_SIZE_REACHED');
     expect(await fixture.heartbeat(leader, generationId)).toBe('NONE');
   });
 
   it('completes the rebalance at once if the last awaited member is refused for the size of the group', async () => {
-    const fixture = await GroupFixture.elected({ maxSize: 2 });
+    const fixture = await GroupFixture.elected({ groupMaxSize: 2 });
     const { leader } = await fixture.stable(1);
     const { memberId: third } = await fixture.join();
     const joins = [fixture.joinWithId()];
@@ -190,7 +190,7 @@ describe('JoinGroup', () => {
   });
 
   it("fails a member's pending JoinGroup request when that member sends another one", async () => {
-    const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
+    const fixture = await GroupFixture.elected({ groupInitialRebalanceDelayMs: 1000 });
     const { memberId } = await fixture.join();
     const lost = fixture.join({ memberId });
     await settled();
@@ -210,7 +210,7 @@ describe('JoinGroup', () => {
   });
 
   it("fails with NOT_COORDINATOR when the group's coordinator moves to another broker", async () => {
-    const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
+    const fixture = await GroupFixture.elected({ groupInitialRebalanceDelayMs: 1000 });
     const waiting = fixture.joinWithId();
     await settled();
     fixture.coordinator.resign(0, 1);

@@ -232,7 +232,7 @@ describe('a classic group', () => {
   it('rebalances after being loaded from the log if it has more members than group.max.size', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.stable(3);
-    const smaller = new GroupFixture({ maxSize: 2 }, fixture.writer);
+    const smaller = new GroupFixture({ groupMaxSize: 2 }, fixture.writer);
     await smaller.coordinator.elect(0, 1);
     expect(await smaller.state()).toBe('PreparingRebalance');
   });

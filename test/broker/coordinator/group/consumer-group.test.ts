@@ -143,7 +143,7 @@ describe('a consumer group', () => {
   });
 
   it('rejects invalid requests', async () => {
-    const fixture = await ConsumerFixture.start({ orders: 1 }, { consumerMaxSize: 1 });
+    const fixture = await ConsumerFixture.start({ orders: 1 }, { groupConsumerMaxSize: 1 });
     const join = (request: object) => fixture.refusal(fixture.enter('a', request));
     expect(await fixture.refusal(fixture.beat('a', 1))).toBe('GROUP_ID_NOT_FOUND');
     expect(await fixture.refusal(fixture.beat('a', -1))).toBe('GROUP_ID_NOT_FOUND');

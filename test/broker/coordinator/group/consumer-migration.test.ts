@@ -89,7 +89,7 @@ describe('a classic group', () => {
   });
 
   it('assigns an epoch to a consumer protocol member that joins during the initial rebalance, even if there are many partitions', async () => {
-    const fixture = await ConsumerFixture.start({ orders: 600 }, { initialRebalanceDelayMs: 3000 });
+    const fixture = await ConsumerFixture.start({ orders: 600 }, { groupInitialRebalanceDelayMs: 3000 });
     const joining = fixture.joinWithId();
     await settled();
     expect((await fixture.enter('new')).memberEpoch).toBe(1);

@@ -31,7 +31,7 @@ it('a member cannot offer more than 100 protocols', async () => {
 });
 
 it('a join does not visit the protocols of the other members', async () => {
-  const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 3000 });
+  const fixture = await GroupFixture.elected({ groupInitialRebalanceDelayMs: 3000 });
   let visits = 0;
   const protocol = {
     metadata: subscription('orders'),
@@ -52,7 +52,7 @@ it('a join does not visit the protocols of the other members', async () => {
 });
 
 it('the protocols that a group accepts follow its members as they join, rejoin and leave', async () => {
-  const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 3000 });
+  const fixture = await GroupFixture.elected({ groupInitialRebalanceDelayMs: 3000 });
   const offering = (names: string) => Object.fromEntries([...names].map((name) => [name, subscription()]));
   const accepted = async () => {
     let names = '';

@@ -68,7 +68,7 @@ describe('an upgrade', () => {
   });
 
   it('by a static member before the first generation gives it an epoch and partitions', async () => {
-    const fixture = await start({ initialRebalanceDelayMs: 3000 });
+    const fixture = await start({ groupInitialRebalanceDelayMs: 3000 });
     void new ClassicClient(fixture, { instanceId: 'i' }).join();
     await settled();
     const joined = await fixture.enter('new', { instanceId: 'i' });

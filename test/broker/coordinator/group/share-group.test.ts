@@ -259,7 +259,7 @@ it('the partitions of a deleted topic are revoked immediately, even while the ne
 });
 
 it('large groups are assigned in the background, and a full group rejects new members', async () => {
-  const { beat, assignments } = await start(600, { shareMaxSize: 2 });
+  const { beat, assignments } = await start(600, { groupShareMaxSize: 2 });
   await beat('a');
   await beat('b');
   expect(await errorOf(beat('c'))).toBe('GROUP_MAX_SIZE_REACHED');

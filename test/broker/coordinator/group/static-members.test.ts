@@ -73,7 +73,7 @@ describe('static members', () => {
   });
 
   it('fence an earlier JoinGroup request that is still pending for the same instance ID', async () => {
-    const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
+    const fixture = await GroupFixture.elected({ groupInitialRebalanceDelayMs: 1000 });
     const first = fixture.join({ instanceId: 'i1' });
     await settled();
     const second = fixture.join({ instanceId: 'i1' });

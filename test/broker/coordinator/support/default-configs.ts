@@ -22,11 +22,11 @@ const DEFAULT_GROUP_NUMBERS: Readonly<Record<GroupNumber, number>> = {
  * delayed.
  */
 export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
-  minSessionTimeoutMs: 6_000,
-  maxSessionTimeoutMs: 1_800_000,
-  maxSize: 2_147_483_647,
-  initialRebalanceDelayMs: 0,
-  appendLingerMs: -1,
+  groupMinSessionTimeoutMs: 6_000,
+  groupMaxSessionTimeoutMs: 1_800_000,
+  groupMaxSize: 2_147_483_647,
+  groupInitialRebalanceDelayMs: 0,
+  groupCoordinatorAppendLingerMs: -1,
   offsetMetadataMaxBytes: 4096,
   offsetsRetentionMs: 7 * 24 * 60 * 60 * 1000,
   offsetsRetentionCheckIntervalMs: 600_000,
@@ -34,11 +34,11 @@ export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
   offsetsLoadBufferSize: 5 * 1024 * 1024,
   compression: 'none',
   consumerAssignors: ['uniform', 'range'],
-  consumerMaxSize: 2_147_483_647,
+  groupConsumerMaxSize: 2_147_483_647,
   consumerMigrationPolicy: 'bidirectional',
-  regexRefreshIntervalMs: 600_000,
-  shareMaxSize: 200,
-  streamsMaxSize: 2_147_483_647,
+  groupConsumerRegexRefreshIntervalMs: 600_000,
+  groupShareMaxSize: 200,
+  groupStreamsMaxSize: 2_147_483_647,
   rackAwareTags: () => [],
   groupNumber: (_groupId, name) => DEFAULT_GROUP_NUMBERS[name],
 };

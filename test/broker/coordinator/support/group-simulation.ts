@@ -105,7 +105,7 @@ class GroupSimulation implements World {
     this.topics = new SimulatedTopics({ orders, payments, store: orders });
     const config: Partial<GroupCoordinatorConfig> = {
       ...protocol.config,
-      initialRebalanceDelayMs: this.#pick([0, 3000]),
+      groupInitialRebalanceDelayMs: this.#pick([0, 3000]),
       consumerMigrationPolicy: this.#below(5) === 0 ? 'upgrade' : 'bidirectional',
     };
     this.fixture = new ConsumerFixture(config);

@@ -93,10 +93,12 @@ function hasCapacityFor({ config }: ClassicGroups, group: ClassicGroup, memberId
       return true;
     case 'PREPARING_REBALANCE':
       // The size is checked first, because counting visits every member.
-      return group.size < config.maxSize || member?.awaitingJoin != null || group.numAwaitingJoin < config.maxSize;
+      return (
+        group.size < config.groupMaxSize || member?.awaitingJoin != null || group.numAwaitingJoin < config.groupMaxSize
+      );
     case 'COMPLETING_REBALANCE':
     case 'STABLE':
-      return member !== undefined || group.size < config.maxSize;
+      return member !== undefined || group.size < config.groupMaxSize;
   }
 }
 

@@ -22,7 +22,7 @@ export function resume(groups: ClassicGroups, group: ClassicGroup): void {
   if (group.leaderId === null && members.length > 0) {
     group.leaderId = members[0]!.memberId;
     prepareRebalance(groups, group, 'the group was downgraded from consumer to classic');
-  } else if (group.size > groups.config.maxSize) {
+  } else if (group.size > groups.config.groupMaxSize) {
     prepareRebalance(groups, group, `${group.size} members exceed group.max.size`);
   }
 }
@@ -96,7 +96,7 @@ export function prepareRebalance(groups: ClassicGroups, group: ClassicGroup, rea
   group.transition('PREPARING_REBALANCE', groups.clock.now());
   groups.logger.info({ groupId, generationId: group.generationId, reason }, 'preparing to rebalance group');
   if (isFirst) {
-    const { initialRebalanceDelayMs: delayMs } = groups.config;
+    const { groupInitialRebalanceDelayMs: delayMs } = groups.config;
     scheduleFirstJoin(groups, group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0));
     return NOTHING;
   }
@@ -137,7 +137,7 @@ function scheduleFirstJoin(
     if (group === undefined) return NOTHING;
     if (!group.newMemberAdded || remainingMs === 0) return completeFirstJoin(groups, group, PENDING_WAIT_MS);
     group.newMemberAdded = false;
-    const nextMs = Math.min(groups.config.initialRebalanceDelayMs, remainingMs);
+    const nextMs = Math.min(groups.config.groupInitialRebalanceDelayMs, remainingMs);
     scheduleFirstJoin(groups, group, nextMs, Math.max(remainingMs - delayMs, 0));
     return NOTHING;
   });

@@ -41,7 +41,7 @@ export function joinConsumerGroup(state: GroupState, group: ConsumerGroup, join:
 
   const records: ModernRecord[] = [];
   const sender = senderOf(group, memberId, groupInstanceId, isNew, records);
-  checkSize(group, sender, state.config.consumerMaxSize);
+  checkSize(group, sender, state.config.groupConsumerMaxSize);
   const { subscription, reported } = describe(state, sender.member.subscription, join);
   checkMissingTopics(state.image(), group, sender, subscription);
 

@@ -22,7 +22,7 @@ export function downgradeSoon(state: GroupState, groupId: string): void {
 
 function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
   const group = state.consumerGroup(groupId);
-  const { consumerMigrationPolicy: policy, maxSize } = state.config;
+  const { consumerMigrationPolicy: policy, groupMaxSize } = state.config;
   if (group === undefined || group.isEmpty() || (policy !== 'bidirectional' && policy !== 'downgrade')) return NOTHING;
 
   const members: ClassicMember[] = [];
@@ -34,7 +34,7 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
     const protocolType = CONSUMER_PROTOCOL_TYPE;
     members.push(new ClassicMember({ ...identity, protocolType, protocols, sessionTimeoutMs, rebalanceTimeoutMs }));
   }
-  if (members.length > maxSize) return NOTHING;
+  if (members.length > groupMaxSize) return NOTHING;
 
   const epochs = new Map(Array.from(group.members.values(), ({ memberId, current }) => [memberId, current.epoch]));
   const classic = new ClassicGroup({

@@ -50,7 +50,7 @@ function continueMembership(
   const { group, records: ofType, isUpgrade = false } = groupFor(state, request);
   const records: ModernRecord[] = [];
   const sender = senderOf(group, request, reported, records);
-  checkSize(group, sender, state.config.consumerMaxSize);
+  checkSize(group, sender, state.config.groupConsumerMaxSize);
   const { member: before } = sender;
   const subscription = updatedSubscription(before.subscription, request, client);
   if (patternError !== null && !group.overview().patterns.has(request.subscribedTopicRegex ?? '')) throw patternError;

@@ -126,7 +126,9 @@ function isRefreshDue(
 ): boolean {
   // Use the absolute value, because the timestamp is in the future if the system clock has moved backwards.
   const ageMs = Math.abs(clock.now() - timestamp);
-  return ageMs > config.regexRefreshIntervalMs || (ageMs > MIN_REFRESH_INTERVAL_MS && version < newTopicsOffset);
+  return (
+    ageMs > config.groupConsumerRegexRefreshIntervalMs || (ageMs > MIN_REFRESH_INTERVAL_MS && version < newTopicsOffset)
+  );
 }
 
 function resolvedRecords(state: GroupState, groupId: string, found: Map<string, ResolvedPattern>): ModernRecord[] {

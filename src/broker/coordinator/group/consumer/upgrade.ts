@@ -67,7 +67,7 @@ export function upgraded(
 }
 
 function checkUpgradable({ config }: GroupState, { groupId, usesConsumerProtocol, size }: ClassicGroup): void {
-  const { consumerMigrationPolicy: policy, consumerMaxSize } = config;
+  const { consumerMigrationPolicy: policy, groupConsumerMaxSize } = config;
   if (policy !== 'bidirectional' && policy !== 'upgrade') {
     throw upgradeError(
       groupId,
@@ -75,10 +75,10 @@ function checkUpgradable({ config }: GroupState, { groupId, usesConsumerProtocol
     );
   }
   if (!usesConsumerProtocol) throw upgradeError(groupId, 'its members are not consumers; use another group ID');
-  if (size > consumerMaxSize) {
+  if (size > groupConsumerMaxSize) {
     throw upgradeError(
       groupId,
-      `it has ${size} members, and group.consumer.max.size is ${consumerMaxSize}; raise that limit`,
+      `it has ${size} members, and group.consumer.max.size is ${groupConsumerMaxSize}; raise that limit`,
     );
   }
 }

@@ -94,7 +94,7 @@ export function shareHeartbeat(
   const records: ModernRecord[] = [];
   // Share group members do not report their partitions, so a member's previous epoch is always accepted.
   const sender = senderOf(group, { memberId, memberEpoch, instanceId: null }, [], records);
-  checkSize(group, sender, state.config.shareMaxSize);
+  checkSize(group, sender, state.config.groupShareMaxSize);
   const { member: before } = sender;
   const member = { ...before, subscription: updatedSubscription(before, request, client) };
   const { subscription } = member;

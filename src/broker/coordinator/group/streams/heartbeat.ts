@@ -120,7 +120,7 @@ function readHeartbeat(
 ): MemberUpdate {
   const reported = reportedTasks(request);
   const sender = senderOf(group, request, reported, records);
-  checkSize(group, sender, state.config.streamsMaxSize);
+  checkSize(group, sender, state.config.groupStreamsMaxSize);
   const details = updatedDetails(sender.member.subscription, request, client);
   state.checkGroupLimit(group.groupId);
   const topology = checkedTopology(state, group, topologyOf(group, request.topology, records));

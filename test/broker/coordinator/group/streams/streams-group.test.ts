@@ -168,7 +168,7 @@ describe('members', () => {
   });
 
   it('with a static instance ID get their tasks back when they rejoin, without an epoch bump, even if the group is full', async () => {
-    const { group } = await start({ streamsMaxSize: 1 });
+    const { group } = await start({ groupStreamsMaxSize: 1 });
     const one = { instanceId: 'one', processId: 'p' };
     await group.enter('a', one);
     await expect(group.enter('x')).rejects.toMatchObject({ error: 'GROUP_MAX_SIZE_REACHED' });
