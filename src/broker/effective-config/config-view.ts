@@ -107,27 +107,14 @@ export class ConfigView {
   }
 
   get controllerConfig(): ControllerConfig {
-    const { nodeId, brokerSessionTimeoutMs, metadataMaxIdleIntervalMs } = this.#config;
-    const { numPartitions, defaultReplicationFactor, minInsyncReplicas, uncleanLeaderElectionEnable } = this.#config;
+    const { defaultReplicationFactor } = this.#config;
     return {
-      nodeId,
-      brokerSessionTimeoutMs,
-      metadataMaxIdleIntervalMs,
-      tokens: {
-        secretKey: this.#config.delegationTokenSecretKey,
-        maxLifetimeMs: this.#config.delegationTokenMaxLifetimeMs,
-        expiryTimeMs: this.#config.delegationTokenExpiryTimeMs,
-        expiryCheckIntervalMs: this.#config.delegationTokenExpiryCheckIntervalMs,
-      },
-      numPartitions,
+      ...this.#config,
       defaultReplicationFactor: this.#config.original(DEFAULT_REPLICAS) === undefined ? null : defaultReplicationFactor,
-      minInsyncReplicas,
       isMinIsrSet: this.#config.original(MIN_ISR) !== undefined,
-      uncleanLeaderElectionEnable,
       leaderImbalanceCheckIntervalMs: this.#config.autoLeaderRebalanceEnable
         ? this.#config.leaderImbalanceCheckIntervalSeconds * 1000
         : null,
-      uncleanLeaderElectionIntervalMs: this.#config.uncleanLeaderElectionIntervalMs,
       keepsLastCopies: hasSafeguard(this.#config, 'last-copies'),
       growingTopics: growingTopics(this.#config),
       validateConfigs: (resourceType, name, configs, before) =>

@@ -1,14 +1,4 @@
-/** The controller's configuration, decoupled from the config key definitions. */
-export interface TokenConfig {
-  /** `delegation.token.secret.key`; null disables tokens. */
-  readonly secretKey: string | null;
-  /** `delegation.token.max.lifetime.ms` */
-  readonly maxLifetimeMs: number;
-  /** `delegation.token.expiry.time.ms`: how long a token is valid before it must be renewed. */
-  readonly expiryTimeMs: number;
-  /** `delegation.token.expiry.check.interval.ms` */
-  readonly expiryCheckIntervalMs: number;
-}
+import type { BrokerConfig } from '../config/broker-config.ts';
 
 /** A topic whose replication factor is increased as brokers join the cluster. */
 export interface GrowingTopic {
@@ -18,30 +8,29 @@ export interface GrowingTopic {
   readonly minInsyncReplicas: number | null;
 }
 
-export interface ControllerConfig {
-  /** This node's ID. The node's dynamic configs also apply to its controller. */
-  readonly nodeId: number;
-  /** `broker.session.timeout.ms`: the controller fences a broker after this time without a heartbeat. */
-  readonly brokerSessionTimeoutMs: number;
-  /** `metadata.max.idle.interval.ms`: the controller writes a NoOpRecord after being idle this long. 0 disables it. */
-  readonly metadataMaxIdleIntervalMs: number;
-  readonly tokens: TokenConfig;
+/** The configs that the controller takes from the node's static configuration. */
+type StaticField =
+  | 'nodeId'
+  | 'brokerSessionTimeoutMs'
+  | 'metadataMaxIdleIntervalMs'
+  | 'numPartitions'
+  | 'minInsyncReplicas'
+  | 'uncleanLeaderElectionEnable'
+  | 'uncleanLeaderElectionIntervalMs'
+  | 'delegationTokenSecretKey'
+  | 'delegationTokenMaxLifetimeMs'
+  | 'delegationTokenExpiryTimeMs'
+  | 'delegationTokenExpiryCheckIntervalMs';
+
+export interface ControllerConfig extends Pick<BrokerConfig, StaticField> {
   /** Whether this node's disk is case-insensitive, so that topic names must differ in more than case (ADR 0117). */
   readonly diskIgnoresCase?: boolean;
-  /** `num.partitions`. */
-  readonly numPartitions: number;
   /** `default.replication.factor`. Null if unset, in which case it depends on the number of brokers. */
   readonly defaultReplicationFactor: number | null;
-  /** The value of `min.insync.replicas` in the node's static configuration. */
-  readonly minInsyncReplicas: number;
-  /** Whether that value is set explicitly. */
+  /** Whether `min.insync.replicas` is set explicitly. */
   readonly isMinIsrSet?: boolean;
-  /** The value of `unclean.leader.election.enable` in the node's static configuration. */
-  readonly uncleanLeaderElectionEnable: boolean;
   /** The interval between automatic preferred leader elections; null disables them. */
   readonly leaderImbalanceCheckIntervalMs: number | null;
-  /** The interval between unclean elections for leaderless partitions whose topics allow them. */
-  readonly uncleanLeaderElectionIntervalMs: number;
   /** Whether a reassignment waits while it would remove the last copy of a partition's oldest records. */
   readonly keepsLastCopies: boolean;
   /** Internal topics whose replication factor is not set. */

@@ -192,9 +192,9 @@ export class QuorumController {
     this.#tasks.every(uncleanLeaderElectionIntervalMs, 'electing leaders for offline partitions', () =>
       this.#electInRounds(electUncleanLeaders),
     );
-    const { secretKey, expiryCheckIntervalMs } = this.#options.config.tokens;
-    if (secretKey !== null) {
-      this.#tasks.every(expiryCheckIntervalMs, 'expiring delegation tokens', () => this.#expireTokens());
+    const { delegationTokenSecretKey, delegationTokenExpiryCheckIntervalMs: intervalMs } = this.#options.config;
+    if (delegationTokenSecretKey !== null) {
+      this.#tasks.every(intervalMs, 'expiring delegation tokens', () => this.#expireTokens());
     }
     if (metadataMaxIdleIntervalMs > 0) {
       this.#tasks.every(metadataMaxIdleIntervalMs, 'writing a record while idle', () => this.#writeNoOp());

@@ -51,8 +51,8 @@ describe('a delegation token', () => {
       requester: 'User:alice',
       renewers: ['User:bob'],
       issueTimestamp: test.clock.now(),
-      maxTimestamp: test.clock.now() + config.tokens.maxLifetimeMs,
-      expirationTimestamp: test.clock.now() + config.tokens.expiryTimeMs,
+      maxTimestamp: test.clock.now() + config.delegationTokenMaxLifetimeMs,
+      expirationTimestamp: test.clock.now() + config.delegationTokenExpiryTimeMs,
     });
     await test.stopBroker();
     node = await test.startBroker();
@@ -105,7 +105,7 @@ describe('a delegation token', () => {
 
   it('is deleted once it has expired', async () => {
     await requestsTo(node.controller).createToken({ ...alice, maxLifetimeMs: HOUR / 2 });
-    await test.clock.advance(config.tokens.expiryCheckIntervalMs);
+    await test.clock.advance(config.delegationTokenExpiryCheckIntervalMs);
     await requestsTo(node.controller).createTopics({ topics: [], validateOnly: true });
     expect(tokens()).toEqual([]);
   });
@@ -119,7 +119,7 @@ describe('a delegation token', () => {
 
   it('cannot be created without delegation.token.secret.key', async () => {
     await test.stopBroker();
-    node = await test.startBroker({ config: { ...config, tokens: { ...config.tokens, secretKey: null } } });
+    node = await test.startBroker({ config: { ...config, delegationTokenSecretKey: null } });
     await expect(requestsTo(node.controller).createToken(alice)).rejects.toMatchObject({
       error: 'DELEGATION_TOKEN_AUTH_DISABLED',
     });

@@ -2,7 +2,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { randomUuid } from '../../../common/platform/random.ts';
-import type { TokenConfig } from '../controller-config.ts';
+import type { ControllerConfig } from '../controller-config.ts';
 import { METADATA_VERSION, MetadataVersion } from '../features.ts';
 import type { MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
@@ -36,7 +36,7 @@ export interface CreatedToken {
 
 export function createToken(
   state: MetadataImage,
-  { config: { tokens: config }, random, clock }: TokenControlPorts,
+  { config, random, clock }: TokenControlPorts,
   { owner, requester, renewers, maxLifetimeMs }: TokenCreation,
 ): Decision<CreatedToken> {
   const secret = secretOf(state, config);
@@ -45,7 +45,10 @@ export function createToken(
   if (invalid !== undefined) {
     throw new KafkaError('INVALID_PRINCIPAL_TYPE', `renewer ${invalid} is not of type User`);
   }
-  const lifetimeMs = maxLifetimeMs > 0 ? Math.min(maxLifetimeMs, config.maxLifetimeMs) : config.maxLifetimeMs;
+  const lifetimeMs =
+    maxLifetimeMs > 0
+      ? Math.min(maxLifetimeMs, config.delegationTokenMaxLifetimeMs)
+      : config.delegationTokenMaxLifetimeMs;
   const maxTimestamp = nowMs + lifetimeMs;
   const tokenId = randomUuid(random);
   const token: DelegationToken = {
@@ -54,7 +57,7 @@ export function createToken(
     renewers: [...renewers],
     issueTimestamp: nowMs,
     maxTimestamp,
-    expirationTimestamp: Math.min(maxTimestamp, nowMs + config.expiryTimeMs),
+    expirationTimestamp: Math.min(maxTimestamp, nowMs + config.delegationTokenExpiryTimeMs),
     tokenId,
   };
   const record = new RecordWriter(state).write('DelegationTokenRecord', token);
@@ -64,21 +67,24 @@ export function createToken(
 /** Renews a delegation token and returns its new expiry time. */
 export function renewToken(
   state: MetadataImage,
-  { config: { tokens: config }, clock }: TokenControlPorts,
+  { config, clock }: TokenControlPorts,
   change: TokenChange,
 ): Decision<number> {
   const nowMs = clock.now();
   const token = find(state, config, change.hmac);
   checkAlive(token, nowMs);
   checkMayChange(token, change.principal);
-  const periodMs = change.periodMs > 0 ? Math.min(change.periodMs, config.expiryTimeMs) : config.expiryTimeMs;
+  const periodMs =
+    change.periodMs > 0
+      ? Math.min(change.periodMs, config.delegationTokenExpiryTimeMs)
+      : config.delegationTokenExpiryTimeMs;
   return expiringAt(state, token, nowMs + periodMs);
 }
 
 /** Changes a token's expiry time. If the requested expiry period is negative, the token is deleted immediately. */
 export function expireToken(
   state: MetadataImage,
-  { config: { tokens: config }, clock }: TokenControlPorts,
+  { config, clock }: TokenControlPorts,
   change: TokenChange,
 ): Decision<number> {
   const nowMs = clock.now();
@@ -126,7 +132,7 @@ export function isOwnerOrRenewer({ owner, requester, renewers }: DelegationToken
   return owner === principal || requester === principal || renewers.includes(principal);
 }
 
-function secretOf(state: MetadataImage, { secretKey }: TokenConfig): string {
+function secretOf(state: MetadataImage, { delegationTokenSecretKey: secretKey }: ControllerConfig): string {
   if (secretKey === null) {
     throw new KafkaError(
       'DELEGATION_TOKEN_AUTH_DISABLED',
@@ -139,7 +145,7 @@ function secretOf(state: MetadataImage, { secretKey }: TokenConfig): string {
   return secretKey;
 }
 
-function find(state: MetadataImage, config: TokenConfig, hmac: Buffer): DelegationToken {
+function find(state: MetadataImage, config: ControllerConfig, hmac: Buffer): DelegationToken {
   const secret = secretOf(state, config);
   for (const token of securityRecords(state).tokens.values()) {
     const own = hmacOf(token, secret);
