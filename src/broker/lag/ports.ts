@@ -1,15 +1,11 @@
-import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import type { Persister } from '../coordinator/share/persister.ts';
-import type { MetadataImage } from '../metadata/image/image.ts';
+import type { ImagePorts } from '../metadata/image-ports.ts';
 import type { BrokerClient } from '../peers/broker-client.ts';
 import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 
-export interface LagPorts extends Pick<BrokerPorts, 'clock' | 'timeBudget' | 'buffers' | 'limits'> {
-  readonly nodeId: number;
-  readonly logger: Logger;
-  readonly image: () => MetadataImage;
+export interface LagPorts extends ImagePorts, Pick<BrokerPorts, 'timeBudget' | 'buffers' | 'limits'> {
   readonly replicas: Pick<ReplicaManager, 'find' | 'all' | 'totalTraffic'>;
   readonly groups: Pick<GroupCoordinator, 'list' | 'positions' | 'fetchOffsets' | 'checkOffsets' | 'usage'>;
   readonly persister: Pick<Persister, 'readSummary'>;

@@ -1,6 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { retry } from '../../common/async/retry.ts';
-import type { Clock } from '../../common/platform/clock.ts';
 import { diskAdvice } from '../../common/platform/files/disk-advice.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -8,18 +7,14 @@ import type { LogManager } from '../log/directories/log-manager.ts';
 import type { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
 import type { AssignedReplica, ReplicaAssignment } from '../metadata/controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion } from '../metadata/features.ts';
-import type { MetadataImage } from '../metadata/image/image.ts';
+import type { ImagePorts } from '../metadata/image-ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { ControllerChannel } from './controller-channel.ts';
 
-export interface LogDirsOptions {
-  readonly nodeId: number;
-  readonly image: () => MetadataImage;
+export interface LogDirsOptions extends ImagePorts {
   readonly life: Pick<BrokerLifecycle, 'epoch' | 'reportOfflineDirectories'>;
   readonly controller: Pick<ControllerChannel, 'assignReplicasToDirs'>;
   readonly metadataLogDir: string;
-  readonly clock: Clock;
-  readonly logger: Logger;
   /**
    * `log.dir.failure.timeout.ms`: the broker shuts down if it cannot report a directory failure to the controller
    * within this time.

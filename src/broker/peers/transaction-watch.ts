@@ -6,19 +6,14 @@ import { requestError } from '../../client/errors.ts';
 import type { Brokers, CoordinatorMetadata } from '../../client/resources/coordinator-listing.ts';
 import { askCoordinators, type OpenTransaction, transactionKey } from '../../client/transactions/open-transactions.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
-import type { Clock } from '../../common/platform/clock.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
 import { adviceLine, suggest } from '../../common/text/advice.ts';
 import { count, shellCommand, someOf } from '../../common/text/wording.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
+import type { ImagePorts } from '../metadata/image-ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { BrokerClient } from './broker-client.ts';
 
-interface TransactionWatchOptions {
-  readonly nodeId: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly image: () => MetadataImage;
+interface TransactionWatchOptions extends ImagePorts {
   readonly replicas: Pick<ReplicaManager, 'all' | 'find'>;
   readonly brokerClient: Pick<BrokerClient, 'send'>;
 }

@@ -1,12 +1,11 @@
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
-import type { Clock } from '../../common/platform/clock.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { DiskSpace } from '../log/directories/disk-space.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { Log } from '../log/log.ts';
 import type { ReplicaAssignment } from '../metadata/controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion } from '../metadata/features.ts';
 import { DirectoryId, type MetadataImage, type PartitionRegistration } from '../metadata/image/image.ts';
+import type { ImagePorts } from '../metadata/image-ports.ts';
 import { effectiveMinIsr } from '../metadata/min-isr.ts';
 
 /**
@@ -19,17 +18,13 @@ const MISSING_HEAD_WAIT_MS = 10_000;
 /** How long it then stays offline. The next leader may lack them as well, and must not hand the partition back. */
 const MISSING_HEAD_OFFLINE_MS = 3 * HANDOVER_CHECK_MS;
 
-interface ReplicaHandoverOptions {
-  readonly nodeId: number;
-  readonly image: () => MetadataImage;
+interface ReplicaHandoverOptions extends ImagePorts {
   readonly logs: Pick<LogManager, 'all' | 'directoryId' | 'directories' | 'cleanup'>;
-  readonly clock: Clock;
   /** See `Partition.hasBetterFollower`. */
   readonly hasBetterFollower: (log: Log) => boolean;
   readonly diskSpaces: Iterable<DiskSpace>;
   /** Records the replicas' directory assignments in the metadata. */
   readonly assign: (assignments: readonly ReplicaAssignment[]) => Promise<unknown>;
-  readonly logger: Logger;
 }
 
 /**

@@ -2,9 +2,8 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { PartitionId, TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
-import type { Clock } from '../../common/platform/clock.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
-import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
+import type { TopicImage } from '../metadata/image/image.ts';
+import type { ImagePorts } from '../metadata/image-ports.ts';
 import {
   decodeRemoteRecord,
   encodeRemoteRecord,
@@ -29,11 +28,7 @@ interface Followed {
   catchUp(): Promise<void>;
 }
 
-export interface MetadataTopicPorts {
-  readonly nodeId: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly image: () => MetadataImage;
+export interface MetadataTopicPorts extends ImagePorts {
   readonly openPartition: (
     index: number,
     reset: () => RemoteMetadata,

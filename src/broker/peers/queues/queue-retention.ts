@@ -11,12 +11,10 @@ import { inParallel } from '../../../common/async/in-parallel.ts';
 import { waitAtMost } from '../../../common/async/sleep.ts';
 import { getOrInsert, memoize } from '../../../common/collections/get-or-insert.ts';
 import { holdsBrokerState } from '../../../common/config/system-topics.ts';
-import type { Clock } from '../../../common/platform/clock.ts';
-import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { suggest } from '../../../common/text/advice.ts';
 import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { DueRecords, RetentionGuard } from '../../log/segments/retention.ts';
-import type { MetadataImage } from '../../metadata/image/image.ts';
+import type { ImagePorts } from '../../metadata/image-ports.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import {
@@ -50,19 +48,12 @@ interface Loss extends Pick<Hold, 'kind' | 'count'> {
 
 export type JobLoss = TopicPartition & Pick<Hold, 'kind' | 'count'> & { readonly groupId: string };
 
-interface QueueRetentionPorts {
-  readonly nodeId: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly image: () => MetadataImage;
-}
-
 interface Serving extends JobSources {
   readonly replicas: Pick<ReplicaManager, 'find' | 'all'>;
 }
 
 export class QueueRetention implements RetentionGuard {
-  readonly #ports: QueueRetentionPorts;
+  readonly #ports: ImagePorts;
   readonly #queuesIn = memoize(queuesIn);
   /** The queue that keeps each partition from shrinking. */
   readonly #holds = new WeakMap<Partition, Hold>();
@@ -71,7 +62,7 @@ export class QueueRetention implements RetentionGuard {
   #serving: Serving | undefined;
   #pausedUntilMs = 0;
 
-  constructor(ports: QueueRetentionPorts) {
+  constructor(ports: ImagePorts) {
     this.#ports = ports;
   }
 
