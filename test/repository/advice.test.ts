@@ -12,7 +12,6 @@ const COMMAND = /(?<![\w./-])samsa [a-z]/;
 
 /** The files that also build errors, log messages or progress lines, with the number of those that name a command. */
 const OTHER_MESSAGES: Readonly<Record<string, number>> = {
-  'admin/balance.ts': 1,
   'admin/mirror/mirror-status.ts': 1,
   'admin/nodes/replacement.ts': 2,
   'broker/health/data-safety.ts': 1,
