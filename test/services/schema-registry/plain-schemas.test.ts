@@ -167,7 +167,7 @@ test('plain Avro bytes have their length, unlike those with a schema ID', async 
 });
 
 describe('framings', () => {
-  // The fingerprint of "int" is in the test data of the Avro specification: 8247732601305521295.
+  // The fingerprint is the one that fastavro computes for "int".
   const INT = file('int/int.avsc', '{"type":"int","doc":"is not part of the fingerprint"}');
   const SINGLE_OBJECT = Buffer.from('c3018f5c393f1ad575720e', 'hex');
 
@@ -224,6 +224,13 @@ describe('framings', () => {
     await using own = await startBroker({ init, logger: silentLogger });
     await own.produce('t', { value: 7 }, { valueSchema: {} });
     expect((await own.records('t')).map(({ value }) => value)).toEqual([SINGLE_OBJECT, SINGLE_OBJECT]);
+  });
+
+  test('a single object of another schema is reported with its fingerprint', async () => {
+    await broker.produce('t', { value: SINGLE_OBJECT });
+    const path = file('long/long.avsc', '"long"');
+    const { stderr } = await cli(broker.port, ['consume', 't', '-e', '--plain-schema', path]);
+    expect(stderr).toContain('another schema, whose fingerprint is 8f5c393f1ad57572');
   });
 
   test('that of another format is refused', async () => {
