@@ -29,7 +29,6 @@ import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { DeclaredBackup } from '../services/init/declared-backup.ts';
 import { type EmbeddedLink, OWN_CLIENT_ID } from './link.ts';
-import { Signal } from './signal.ts';
 
 /** How long a member may go without a heartbeat. Clients default to 3 s, or 5 s with KIP-848. */
 export const HEARTBEAT_TIMEOUT_MS = 8_000;
@@ -82,9 +81,9 @@ interface Members {
 
 interface RunningReset {
   readonly startedAtMs: number;
-  readonly done: Signal;
+  readonly done: PromiseWithResolvers<void>;
   /** Raised once the topics exist again. Undefined before the data is removed. */
-  recreated?: Signal;
+  recreated?: PromiseWithResolvers<void>;
   readonly interrupted: Set<Connection>;
   /** The partitions that consumers without a group have yet to fetch from the start, as `rewindKey`s. */
   readonly rewinding: Set<string>;
@@ -114,7 +113,7 @@ export class ConnectedConsumers {
   /** The latest response to each kafkajs member that the last reset has evicted, by its old ID. */
   readonly #rejoins = new Map<string, Promise<object | null>>();
   #reset: RunningReset | undefined;
-  #changed = new Signal();
+  #changed = Promise.withResolvers<void>();
   #isClosed = false;
 
   /** @param clock real time, since that is what clients run on */
@@ -128,7 +127,8 @@ export class ConnectedConsumers {
    */
   async reset(link: EmbeddedLink, steps: ResetSteps): Promise<void> {
     const startedAtMs = this.#clock.monotonic();
-    const reset: RunningReset = { startedAtMs, done: new Signal(), interrupted: new Set(), rewinding: new Set() };
+    const done = Promise.withResolvers<void>();
+    const reset: RunningReset = { startedAtMs, done, interrupted: new Set(), rewinding: new Set() };
     this.#reset = reset;
     this.#rejoins.clear();
     try {
@@ -157,15 +157,15 @@ export class ConnectedConsumers {
     } finally {
       this.#reset = undefined;
       this.#forgetInactive(startedAtMs);
-      reset.recreated?.raise();
-      reset.done.raise();
+      reset.recreated?.resolve();
+      done.resolve();
     }
   }
 
   /** Makes resets stop waiting for consumers. */
   close(): void {
     this.#isClosed = true;
-    this.#changed.raise();
+    this.#changed.resolve();
   }
 
   /** Tracks consumers, and evicts them during a reset. See `Interceptor`. */
@@ -175,10 +175,10 @@ export class ConnectedConsumers {
     if (context.clientPort === 0 || context.clientId === OWN_CLIENT_ID || isReplication(observed)) return undefined;
     // Clients report a missing topic to the application, so hide the moment in which theirs do not exist.
     const recreated = observed.is(METADATA) ? this.#reset?.recreated : undefined;
-    if (recreated !== undefined && this.#connectedClientIds().has(context.clientId)) return recreated.raised;
+    if (recreated !== undefined && this.#connectedClientIds().has(context.clientId)) return recreated.promise;
     if (!CONSUMER_API_KEYS.has(handler.request.apiKey)) return undefined;
     const connection = this.#connectionOf(context);
-    if (this.#reset !== undefined) this.#changed.raise();
+    if (this.#reset !== undefined) this.#changed.resolve();
     if (observed.is(FETCH)) {
       this.#onFetch(connection, observed.summary().partitions);
       const { minBytes, maxWaitMs } = observed.request;
@@ -206,7 +206,7 @@ export class ConnectedConsumers {
     const members = this.#groups.get(groupKey(clientId, request.groupId ?? ''));
     if (this.#reset === undefined) members?.processing.add(request.memberId ?? '');
     else members?.processing.delete(request.memberId ?? '');
-    return this.#reset?.done.raised;
+    return this.#reset?.done.promise;
   }
 
   #onFetch(connection: Connection, partitions: readonly PartitionSummary[]): void {
@@ -285,7 +285,7 @@ export class ConnectedConsumers {
     if (!members.isShareGroup) evict();
     members.joining++;
     members.hasOldTopicIds = isStreamsGroup;
-    return reset.done.raised.then(track).then(evict);
+    return reset.done.promise.then(track).then(evict);
   }
 
   /**
@@ -328,8 +328,8 @@ export class ConnectedConsumers {
     while (!this.#isClosed) {
       const leftMs = deadlineMs() - this.#clock.monotonic();
       if (leftMs <= 0) return;
-      this.#changed = new Signal();
-      await waitAtMost(this.#clock, Math.ceil(leftMs), this.#changed.raised);
+      this.#changed = Promise.withResolvers<void>();
+      await waitAtMost(this.#clock, Math.ceil(leftMs), this.#changed.promise);
     }
   }
 
@@ -375,7 +375,7 @@ export class ConnectedConsumers {
     if (connection === undefined) {
       const unsubscribe = context.onDisconnect(() => {
         this.#connections.delete(session);
-        this.#changed.raise();
+        this.#changed.resolve();
       });
       connection = { clientId, positions: new Map(), unsubscribe, seenAtMs: 0, fetchedAtMs: 0 };
       this.#connections.set(session, connection);
@@ -414,12 +414,12 @@ async function wipeAndRecreate(
   steps: ResetSteps,
 ): Promise<void> {
   const topics = await existingTopics(link, names);
-  reset.recreated = new Signal();
+  reset.recreated = Promise.withResolvers<void>();
   await steps.wipe();
   // Creation fails for a declared topic, which exists already.
   if (topics.length > 0) await link.createTopics(topics);
   await steps.recreated?.();
-  reset.recreated.raise();
+  reset.recreated.resolve();
 }
 
 /** Commits the start of each partition in which the backup has no offset for the group. */

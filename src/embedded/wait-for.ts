@@ -1,6 +1,5 @@
 import { nextIteration } from '../common/async/sleep.ts';
 import type { Clock } from '../common/platform/clock.ts';
-import { Signal } from './signal.ts';
 
 const INTERVAL_MS = 50;
 
@@ -31,22 +30,22 @@ export async function waitFor<T>(
   callback: () => T | Promise<T>,
   { timeout, interval = INTERVAL_MS }: WaitOptions & { readonly timeout: number },
 ): Promise<T> {
-  let changed = new Signal();
-  const watcher = (): void => changed.raise();
+  let changed = Promise.withResolvers<void>();
+  const watcher = (): void => changed.resolve();
   watchers.add(watcher);
 
-  const late = new Signal();
-  const timers = [wallClock.after(timeout, late.raise)];
+  const late = Promise.withResolvers<void>();
+  const timers = [wallClock.after(timeout, late.resolve)];
   const unfinished = new Error(`the callback did not finish within ${timeout} ms: ${callback}`);
   let failure: unknown = Object.assign(unfinished, { code: 'NOT_CHECKED' });
-  const isOver = late.raised.then(() => {
+  const isOver = late.promise.then(() => {
     throw failure;
   });
 
   try {
     for (;;) {
-      // Create the signal first, so that a change during the callback triggers another call.
-      changed = new Signal();
+      // Create the promise first, so that a change during the callback triggers another call.
+      changed = Promise.withResolvers<void>();
       const outcome = await Promise.race([outcomeOf(callback), isOver]);
       if ('value' in outcome && outcome.value !== false) return outcome.value;
 
@@ -56,8 +55,8 @@ export async function waitFor<T>(
           ? outcome.failure
           : new Error(`the callback still returned false after ${timeout} ms: ${callback}`);
 
-      timers[1] = wallClock.after(interval, changed.raise);
-      await Promise.race([changed.raised, isOver]);
+      timers[1] = wallClock.after(interval, changed.resolve);
+      await Promise.race([changed.promise, isOver]);
       timers[1].cancel();
 
       // Run the callback at most once per event loop iteration.
