@@ -18,7 +18,6 @@ export type EmbeddedLink = Pick<
   | 'topicMetadata'
   | 'produce'
   | 'reader'
-  | 'fetch'
   | 'listOffset'
   | 'createTopics'
   | 'deleteTopics'

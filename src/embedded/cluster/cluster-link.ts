@@ -1,8 +1,7 @@
 import type { Decoded, Encodable, Message as MessageTable } from '../../../protocol/schema/table.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster, ClusterMetadata, TopicMetadata } from '../../client/cluster.ts';
-import { isTransientFailure } from '../../client/cluster.ts';
-import { type FetchedPartition, Fetcher, type FetchOptions } from '../../client/consume/fetch.ts';
+import { Fetcher } from '../../client/consume/fetch.ts';
 import { type Isolation, listOffsets } from '../../client/consume/offsets.ts';
 import { PartitionReader, type PartitionReaderOptions } from '../../client/consume/partition-reader.ts';
 import { type LocalApi, schemasOf } from '../../client/local/local-requests.ts';
@@ -65,14 +64,6 @@ export class ClusterLink implements EmbeddedLink {
 
   reader(options: PartitionReaderOptions): PartitionReader {
     return new PartitionReader(this.cluster, options, this.#fetcher);
-  }
-
-  fetch(options: FetchOptions): Promise<FetchedPartition[]> {
-    return this.cluster.retrying(async () => {
-      const fetched = await this.#fetcher.fetch(options);
-      for (const { error } of fetched) if (error !== null && isTransientFailure(error)) throw error;
-      return fetched;
-    });
   }
 
   async listOffset(topic: string, partition: number, timestamp: number, isolation?: Isolation): Promise<number> {
