@@ -1,9 +1,11 @@
 /** Finds the items that look like versions of each other. */
+
+import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { comparedFields, type ExpectedOutput } from './expected.ts';
 import { InvertedIndex } from './inverted-index.ts';
 import { type Field, type Item, isRecord, isWithin, keyOf } from './item.ts';
 import { ignoredPaths } from './scope.ts';
-import { mapInSteps, runToEnd, type Steps } from './steps.ts';
+import { mapInSteps, type Steps } from './steps.ts';
 
 /** Up to this many pairs are all scored. Beyond that, an item is scored only against those that share its rarest terms. */
 const MAX_PAIRS = 20_000;

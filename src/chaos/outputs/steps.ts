@@ -3,7 +3,7 @@
 const ITEMS_PER_STEP = 500;
 
 /** A computation that yields after each step. */
-export type Steps<Result = void> = Generator<void, Result>;
+export type Steps<Result = void> = Generator<undefined, Result>;
 
 /** Like `Array.map`. */
 export function* mapInSteps<Item, Result>(items: readonly Item[], map: (item: Item) => Result): Steps<Result[]> {
@@ -14,11 +14,4 @@ export function* mapInSteps<Item, Result>(items: readonly Item[], map: (item: It
   }
   yield;
   return results;
-}
-
-export function runToEnd<Result>(steps: Steps<Result>): Result {
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-  }
 }

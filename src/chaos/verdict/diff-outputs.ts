@@ -3,9 +3,11 @@
  * documented convention or a run without faults explains it. If only a heuristic does, it becomes a question for the
  * user. The checkers judge the rest.
  */
+
+import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { type ExpectedOutput, identifier } from '../outputs/expected.ts';
 import { identityOf } from '../outputs/item.ts';
-import { mapInSteps, runToEnd, type Steps } from '../outputs/steps.ts';
+import { mapInSteps, type Steps } from '../outputs/steps.ts';
 import { askAboutBatches } from './batches.ts';
 import { classifyExtraItems, pairChangedItems, withdrawLettersOfChangedItems } from './changes.ts';
 import type { OutputDiff } from './classification.ts';
