@@ -5,7 +5,6 @@ import { nextIteration } from './real-time.ts';
 interface AdjustableTimer {
   /** The due time, as measured by the adjustable clock. */
   readonly dueMs: number;
-  readonly order: number;
   readonly kind: TimerKind;
   readonly callback: () => void;
   inner: Timer;
@@ -49,7 +48,6 @@ export class AdjustableClock implements Clock {
   #aheadMs = 0;
   /** The part of `#aheadMs` that `rewind` has undone for wall-clock time. It still applies to monotonic time. */
   #rewoundMs = 0;
-  #order = 0;
 
   constructor(inner: Clock = new SystemClock()) {
     this.#inner = inner;
@@ -65,7 +63,7 @@ export class AdjustableClock implements Clock {
 
   after(delayMs: number, callback: () => void, kind: TimerKind = 'deadline'): Timer {
     const dueMs = this.monotonic() + Math.max(delayMs, this.#paused === undefined ? 0 : MIN_DELAY_MS);
-    const timer: AdjustableTimer = { dueMs, order: this.#order++, kind, callback, inner: NO_TIMER };
+    const timer: AdjustableTimer = { dueMs, kind, callback, inner: NO_TIMER };
     this.#timers.add(timer);
     if (this.#paused === undefined) this.#arm(timer);
     return {
@@ -149,14 +147,12 @@ export class AdjustableClock implements Clock {
     if (this.#timers.delete(timer)) timer.callback();
   }
 
-  /** Returns the earliest timer of this kind that is due at or before `atMs`. */
+  /** Returns the earliest timer of this kind that is due at or before `atMs`. In a tie, the oldest wins. */
   #first(kind: TimerKind, atMs: number): AdjustableTimer | undefined {
     let first: AdjustableTimer | undefined;
     for (const timer of this.#timers) {
       if (timer.kind !== kind || timer.dueMs > atMs) continue;
-      const isSooner =
-        first === undefined || timer.dueMs < first.dueMs || (timer.dueMs === first.dueMs && timer.order < first.order);
-      if (isSooner) first = timer;
+      if (first === undefined || timer.dueMs < first.dueMs) first = timer;
     }
     return first;
   }
