@@ -4,16 +4,12 @@
  * not keep references to the mapped bytes.
  */
 import { cFunction, loadKoffi64 } from '../native.ts';
-
-export interface MappedMemory {
-  readonly bytes: Buffer;
-  unmap(): void;
-}
+import type { SealedFile } from './file-system.ts';
 
 /**
  * Maps the first `size` bytes of an open file; `undefined` if `mmap` fails. The descriptor may be closed afterwards.
  */
-export type MapFile = (descriptor: number, size: number) => MappedMemory | undefined;
+export type MapFile = (descriptor: number, size: number) => SealedFile | undefined;
 
 /** These values are the same on Linux and macOS. */
 const PROT_READ = 1;
@@ -60,6 +56,6 @@ export function loadMapFile(): MapFile | undefined {
   return (descriptor, size) => {
     const address = maps.map(descriptor, 0, size);
     if (address === undefined) return undefined;
-    return { bytes: Buffer.from(view(address, size)), unmap: () => maps.unmap(address, size) };
+    return { bytes: Buffer.from(view(address, size)), isMapped: true, close: () => maps.unmap(address, size) };
   };
 }

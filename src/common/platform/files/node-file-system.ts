@@ -138,7 +138,7 @@ class SystemCalls implements FileSystem {
           await file.read(warmUp, 0, Math.min(warmUp.length, size - at), at);
         }
         const mapped = map(file.descriptor, size);
-        if (mapped !== undefined) return { bytes: mapped.bytes, isMapped: true, close: mapped.unmap };
+        if (mapped !== undefined) return mapped;
       }
       const bytes = Buffer.allocUnsafeSlow(size);
       const count = await file.read(bytes, 0, size, 0);
