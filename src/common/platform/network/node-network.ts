@@ -8,7 +8,7 @@ import { SystemClock } from '../clock.ts';
 import { DESCRIPTORS_EXHAUSTED, lastDescriptors } from '../files/descriptors.ts';
 import { hasShortWildcard, rejectedByJava, withJavaSecurityLevel } from './certificate-rules.ts';
 import type { ClientTls, ConnectOptions, ListeningPort, ListenOptions, Network, Socket } from './network.ts';
-import { onreadOptions } from './onread.ts';
+import { onreadOption } from './onread.ts';
 import { rememberingLookup } from './remembering-lookup.ts';
 import { notPinned, trustAnchors } from './trust-anchors.ts';
 
@@ -58,7 +58,7 @@ export const nodeNetwork: Network = {
   },
 
   connect({ host, port, tls, receiver }: ConnectOptions, onConnect: () => void): Socket {
-    const onread = receiver === undefined ? {} : onreadOptions(receiver);
+    const onread = receiver === undefined ? {} : { onread: onreadOption(receiver) };
     const options = { lookup: connectLookup, ...onread };
     // Load TLS lazily, since most brokers make no outbound TLS connections.
     const socket =
