@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../../../protocol/json.ts';
 import { memoize } from '../../common/collections/get-or-insert.ts';
+import { orUndefined } from '../../common/platform/failure.ts';
 import { abridged, count } from '../../common/text/wording.ts';
 import { type RecordValues, type Row, splitDocument, splitLine } from './documents.ts';
 import { isNamedAsId } from './generated.ts';
@@ -180,11 +181,7 @@ function parse(text: unknown): object | undefined {
   if (typeof text !== 'string' || !/^\s*[[{]/.test(text)) return undefined;
   const exact = (token: string): string =>
     token.length > 15 && !token.startsWith('"') ? `"${LONG_NUMBER}${token}"` : token;
-  try {
-    return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, exact));
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, exact)));
 }
 
 function stringify(value: unknown): string {

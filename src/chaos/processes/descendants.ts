@@ -1,6 +1,7 @@
 /** Finds the descendants of a process on Linux and macOS, including those that have their own process group. */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { orUndefined } from '../../common/platform/failure.ts';
 
 interface Process {
   readonly pid: number;
@@ -67,6 +68,7 @@ function fromProc(): Process[] | undefined {
   if (orUndefined(() => readlinkSync('/proc/self')) !== String(process.pid)) return undefined;
   return readdirSync('/proc').flatMap((pid) => {
     const stat = /^\d+$/.test(pid) ? orUndefined(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) : undefined;
+    // The process may have exited, or belong to another user.
     if (stat === undefined) return [];
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     const [state, parent, group, session] = fields;
@@ -104,13 +106,4 @@ export function portsOf(pids: readonly number[]): { listening: number[]; connect
     listening: sockets.flatMap(([local = 0, remote]) => (remote === 0 ? local : [])),
     connected: sockets.flatMap(([, remote]) => remote || []),
   };
-}
-
-/** Returns undefined if the read fails, as it does when a process has exited or belongs to another user. */
-function orUndefined<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

@@ -2,6 +2,7 @@
  * Loads koffi, an FFI for operating system calls that Node lacks. Loading takes 6 ms, so it is deferred until first
  * use.
  */
+import { orUndefined } from './failure.ts';
 
 /**
  * Loads koffi's platform-specific binary package directly. The `koffi` wrapper package is avoided because it has an
@@ -19,11 +20,7 @@ export function loadKoffi() {
  * is missing.
  */
 export function cFunction<Bound>(prototype: string, load = loadKoffi): Bound | undefined {
-  try {
-    return load().load(null).func(prototype);
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => load().load(null).func(prototype));
 }
 
 const ARCHITECTURES_64_BIT: readonly string[] = ['arm64', 'ppc64', 'riscv64', 'x64'];

@@ -8,6 +8,7 @@ import {
   PerformanceObserver,
   performance,
 } from 'node:perf_hooks';
+import { orUndefined } from './failure.ts';
 import { descriptorLimit } from './files/descriptors.ts';
 import { monotonic, nextIteration, now } from './real-time.ts';
 
@@ -146,12 +147,8 @@ export function procFigures(): ProcFigures | null {
 
 /** Reads the disk I/O statistics, which may be unavailable because containers can deny access to `/proc/self/io`. */
 function diskFigures(): ProcFigures['disk'] {
-  let text: string;
-  try {
-    text = readFileSync('/proc/self/io', 'utf8');
-  } catch {
-    return undefined;
-  }
+  const text = orUndefined(() => readFileSync('/proc/self/io', 'utf8'));
+  if (text === undefined) return undefined;
   const bytes = (name: string): number => Number(new RegExp(`^${name}: (\\d+)`, 'm').exec(text)?.[1]);
   return { readBytes: bytes('read_bytes'), writtenBytes: bytes('write_bytes') };
 }

@@ -1,7 +1,7 @@
 /** Troubleshooting advice for each disk error code, including the command that fixes it. */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { codeOf } from '../failure.ts';
+import { codeOf, orUndefined } from '../failure.ts';
 
 /** For Windows, where a file that another program has open cannot be changed. */
 const CLOSE_PROGRAMS = 'close the program that keeps a file open there, and exclude the directory from virus scans';
@@ -139,13 +139,9 @@ function mayEnter(path: string): boolean {
 }
 
 function hasFreeInodes(path: string): boolean {
-  try {
-    const { files, ffree } = fs.statfsSync(path);
-    // A file system without a fixed number of inodes reports a total of 0.
-    return files === 0 || ffree > 0;
-  } catch {
-    return true;
-  }
+  const stats = orUndefined(() => fs.statfsSync(path));
+  // A file system without a fixed number of inodes reports a total of 0.
+  return stats === undefined || stats.files === 0 || stats.ffree > 0;
 }
 
 function containerOf(): DiskFacts['container'] {

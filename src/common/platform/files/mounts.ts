@@ -1,6 +1,7 @@
 /** Compares the volumes that Linux should have mounted with those that it has. */
 import { readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { orUndefined } from '../failure.ts';
 
 const SYSTEM_TABLES = { fstab: '/etc/fstab', mounted: '/proc/self/mounts' };
 
@@ -28,13 +29,8 @@ export function missingMount(path: string, tables = SYSTEM_TABLES): string | und
 
 /** Reads a file in the format of fstab(5). Returns undefined if the platform lacks it, or denies access. */
 function readTable(path: string): { readonly point: string; readonly type: string }[] | undefined {
-  let text: string;
-  try {
-    text = readFileSync(path, 'utf8');
-  } catch {
-    return undefined;
-  }
-  return text.split('\n').flatMap((line) => {
+  const text = orUndefined(() => readFileSync(path, 'utf8'));
+  return text?.split('\n').flatMap((line) => {
     const [source = '', point = '', type = ''] = line.trim().split(/\s+/);
     if (source.startsWith('#') || !point.startsWith('/')) return [];
     return {

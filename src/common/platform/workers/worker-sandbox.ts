@@ -1,4 +1,5 @@
 import { Semaphore } from '../../async/semaphore.ts';
+import { orUndefined } from '../failure.ts';
 import { clearTimeout, setTimeout } from '../real-time.ts';
 import { closed } from './executor.ts';
 import { type Sandbox, SandboxError, type Task, type TaskOptions } from './sandbox.ts';
@@ -189,12 +190,8 @@ function watch(
  * the RSS has to be read from a file.
  */
 function memoryUsage(): { readonly rss: number; readonly mainThread: number } | undefined {
-  try {
-    const { rss, heapTotal, external } = process.memoryUsage();
-    return { rss, mainThread: heapTotal + external };
-  } catch {
-    return undefined;
-  }
+  const usage = orUndefined(() => process.memoryUsage());
+  return usage && { rss: usage.rss, mainThread: usage.heapTotal + usage.external };
 }
 
 function errorOf({ classIndex, message, stack, properties }: TaskFailure, task: Thread['task']): Error {
