@@ -5,6 +5,7 @@
 import { resolve } from 'node:path';
 import { Ajv } from 'ajv';
 import {
+  type Acl,
   AclOperation,
   AclPermission,
   CLUSTER_NAME,
@@ -14,7 +15,6 @@ import {
 } from '../../../protocol/acls.ts';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
 import { type ScramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
-import type { createAcls } from '../../admin/acls.ts';
 import { aclMistake, userMistake } from '../../admin/rule-mistakes.ts';
 import type { Message } from '../../client/messages.ts';
 import type { NewTopic } from '../../client/resources/topics.ts';
@@ -63,7 +63,7 @@ export interface Declarations {
     readonly password: string;
     readonly mechanisms: readonly ScramMechanism[];
   })[];
-  readonly acls: readonly (InitDeclaration & { readonly creations: Parameters<typeof createAcls>[1] })[];
+  readonly acls: readonly (InitDeclaration & { readonly rules: readonly Acl[] })[];
 }
 
 /**
@@ -277,19 +277,17 @@ function declaredAcl(acl: InitAcl, place: InitDeclaration['place']): Declaration
   if (resourceName === undefined) throw new InitError(`${place()} needs a resourceName; use "*" for all`);
   // The lookup cannot fail, because the JSON Schema allows only known names.
   const codeOf = (codes: Readonly<Record<string, number>>, name: string): number => codes[name]!;
-  const creations = operations.map((operation) => ({
+  const common = {
     resourceType: codeOf(ResourceType, resourceType),
     resourceName,
-    resourcePatternType: PatternType[patternType],
+    patternType: PatternType[patternType],
     principal,
     host,
-    operation: codeOf(AclOperation, operation),
     permissionType: AclPermission[permission],
-  }));
-  const rule = { principal, host, resourceName, resourceType: codeOf(ResourceType, resourceType) };
-  const mistake = aclMistake({ ...rule, patternType: PatternType[patternType] });
+  };
+  const mistake = aclMistake(common);
   if (mistake !== undefined) throw new InitError(`${place()}: ${mistake}`);
-  return { place, creations };
+  return { place, rules: operations.map((name) => ({ ...common, operation: codeOf(AclOperation, name) })) };
 }
 
 function checked<T>(work: () => T, place: () => string): T {

@@ -382,23 +382,15 @@ class InitRun {
 
     const existing = new Set((await this.#step(acls[0]!, () => readAcls(cluster)))?.map(aclKey));
     for (const acl of acls) {
-      const missing: (typeof acl.creations)[number][] = [];
-      for (const each of acl.creations) {
-        const {
-          resourceType,
-          resourceName,
-          resourcePatternType: patternType,
-          principal,
-          host,
-          operation,
-          permissionType,
-        } = each;
+      const missing: Parameters<typeof createAcls>[1][number][] = [];
+      for (const rule of acl.rules) {
+        const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = rule;
         const identity = ['acl', resourceType, resourceName, patternType, principal, host, operation, permissionType];
         this.#applied.add(identity);
-        if (existing.has(aclKey({ ...each, patternType }))) continue;
+        if (existing.has(aclKey(rule))) continue;
 
         if (this.#applied.has(identity)) this.#warnRemoved(acl, `an ACL of ${principal} on ${resourceName}`);
-        else missing.push(each);
+        else missing.push({ ...rule, resourcePatternType: patternType });
       }
       if (missing.length > 0) await this.#step(acl, () => createAcls(cluster, missing));
     }
