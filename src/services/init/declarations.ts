@@ -34,9 +34,11 @@ import type { InitAcl, InitRecord, InitSchema, InitState, InitTopic, InitUser } 
 import { fileRecords, withFileDefaults } from './records-file.ts';
 import { type Path, placeIn, type Source } from './source.ts';
 
+/** Returns the source location of a declaration, or of a path within it, for use as an error message prefix. */
+type Place = (...path: Path) => string;
+
 export interface InitDeclaration {
-  /** Returns the source location of this declaration, or of a path within it, for use as an error message prefix. */
-  place(...path: Path): string;
+  readonly place: Place;
 }
 
 export interface DeclaredTopic extends InitDeclaration, NewTopic, Choices {
@@ -73,7 +75,7 @@ export interface Declarations {
 export async function declarationsOf(source: Source): Promise<Declarations> {
   const { backup, topics = [], configs = {}, schemas = [], users = [], acls = [] } = matchingSchema(source);
   const placeAt =
-    (...base: Path): InitDeclaration['place'] =>
+    (...base: Path): Place =>
     (...path) =>
       placeIn(source, [...base, ...path]);
   for (const [kind, all] of Object.entries({ topics, users })) {
@@ -144,29 +146,16 @@ function matchingSchema(source: Source): InitState {
   throw new InitError(`${location}: ${invalid(validate.errors, 'the declared state').message}`);
 }
 
-async function declaredTopic(
-  topic: InitTopic,
-  place: InitDeclaration['place'],
-  source: Source,
-): Promise<DeclaredTopic> {
+async function declaredTopic(topic: InitTopic, place: Place, source: Source): Promise<DeclaredTopic> {
   const { name, partitions, replicationFactor, configs = {}, keySchema, valueSchema, csv } = withFileDefaults(topic);
   for (const key of Object.keys(configs)) {
-    checked(
-      () => rejectUnknownTopicConfigs({ [key]: '' }),
-      () => place('configs', key),
-    );
+    checked(place, ['configs', key], () => rejectUnknownTopicConfigs({ [key]: '' }));
   }
 
   const records = new DeclaredRecords();
   const notes = await readRecordsFile(topic, source, place, (group) => records.add(group));
-  records.add(
-    (topic.records ?? []).map((each, at) =>
-      checked(
-        () => declaredRecord(each, topic),
-        () => place('records', at),
-      ),
-    ),
-  );
+  const listed = topic.records ?? [];
+  records.add(listed.map((each, at) => checked(place, ['records', at], () => declaredRecord(each, topic))));
   return {
     place,
     name,
@@ -221,7 +210,7 @@ function declaredRecord(record: InitRecord, { name, partitions }: InitTopic): Me
 async function readRecordsFile(
   topic: InitTopic,
   source: Source,
-  place: InitDeclaration['place'],
+  place: Place,
   add: (records: InitRecord[]) => void,
 ): Promise<string[]> {
   // The content has been validated.
@@ -236,11 +225,7 @@ async function readRecordsFile(
   }
 }
 
-async function declaredSchema(
-  given: InitSchema,
-  place: InitDeclaration['place'],
-  source: Source,
-): Promise<DeclaredSchema> {
+async function declaredSchema(given: InitSchema, place: Place, source: Source): Promise<DeclaredSchema> {
   const { subject, schemaType = 'AVRO', schema, file, references = [], compatibility } = given;
   if ((schema === undefined) === (file === undefined)) throw new InitError(`${place()} needs either schema or file`);
   const inline = typeof schema === 'string' ? schema : JSON.stringify(schema);
@@ -248,7 +233,7 @@ async function declaredSchema(
   return { place, subject, schemaType, schema: text, references, compatibility };
 }
 
-async function declaredUser(user: InitUser, place: InitDeclaration['place'], source: Source) {
+async function declaredUser(user: InitUser, place: Place, source: Source) {
   const { name, password: inline, passwordFile: file, mechanisms } = user;
   const mistake = userMistake(name);
   if (mistake !== undefined) throw new InitError(`${place()}: ${mistake}`);
@@ -271,7 +256,7 @@ function readBeside(source: Source, file: string, place: () => string): Promise<
   });
 }
 
-function declaredAcl(acl: InitAcl, place: InitDeclaration['place']): Declarations['acls'][number] {
+function declaredAcl(acl: InitAcl, place: Place): Declarations['acls'][number] {
   const { principal, operations, patternType = 'LITERAL', permission = 'ALLOW', host = WILDCARD } = acl;
   const { resourceType, resourceName = resourceType === 'CLUSTER' ? CLUSTER_NAME : undefined } = acl;
   if (resourceName === undefined) throw new InitError(`${place()} needs a resourceName; use "*" for all`);
@@ -290,10 +275,10 @@ function declaredAcl(acl: InitAcl, place: InitDeclaration['place']): Declaration
   return { place, rules: operations.map((name) => ({ ...common, operation: codeOf(AclOperation, name) })) };
 }
 
-function checked<T>(work: () => T, place: () => string): T {
+function checked<T>(place: Place, path: Path, work: () => T): T {
   try {
     return work();
   } catch (cause) {
-    throw new InitError(`${place()}: ${cause instanceof Error ? cause.message : cause}`, { cause });
+    throw new InitError(`${place(...path)}: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }
 }
