@@ -371,15 +371,13 @@ export class ConnectedConsumers {
 
   #connectionOf(context: RequestContext): Connection {
     const { session, clientId } = context;
-    let connection = this.#connections.get(session);
-    if (connection === undefined) {
+    const connection = getOrInsert(this.#connections, session, () => {
       const unsubscribe = context.onDisconnect(() => {
         this.#connections.delete(session);
         this.#changed.resolve();
       });
-      connection = { clientId, positions: new Map(), unsubscribe, seenAtMs: 0, fetchedAtMs: 0 };
-      this.#connections.set(session, connection);
-    }
+      return { clientId, positions: new Map(), unsubscribe, seenAtMs: 0, fetchedAtMs: 0 };
+    });
     connection.seenAtMs = this.#clock.monotonic();
     return connection;
   }
