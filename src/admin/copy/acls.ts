@@ -41,7 +41,15 @@ export async function addAcls(cluster: Cluster, acls: readonly Acl[]): Promise<A
 }
 
 /** Copies only the known fields, so that tagged fields from a source or an archive are not passed on. */
-function creationOf({ resourceType, resourceName, patternType, principal, host, operation, permissionType }: Acl) {
+export function creationOf({
+  resourceType,
+  resourceName,
+  patternType,
+  principal,
+  host,
+  operation,
+  permissionType,
+}: Acl) {
   return { resourceType, resourceName, resourcePatternType: patternType, principal, host, operation, permissionType };
 }
 

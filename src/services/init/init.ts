@@ -1,8 +1,9 @@
+import type { Acl } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { type ScramMechanism, saltPasswordAsync, scramMechanisms, serverKeysOf } from '../../../protocol/sasl/scram.ts';
 import { createAcls } from '../../admin/acls.ts';
-import { aclKey, readAcls } from '../../admin/copy/acls.ts';
+import { aclKey, creationOf, readAcls } from '../../admin/copy/acls.ts';
 import { setPassword } from '../../admin/users.ts';
 import type { BrokerFacade } from '../../broker/node/facade.ts';
 import { isTransientFailure, TROUBLE_AFTER_MS } from '../../client/cluster.ts';
@@ -382,7 +383,7 @@ class InitRun {
 
     const existing = new Set((await this.#step(acls[0]!, () => readAcls(cluster)))?.map(aclKey));
     for (const acl of acls) {
-      const missing: Parameters<typeof createAcls>[1][number][] = [];
+      const missing: Acl[] = [];
       for (const rule of acl.rules) {
         const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = rule;
         const identity = ['acl', resourceType, resourceName, patternType, principal, host, operation, permissionType];
@@ -390,9 +391,9 @@ class InitRun {
         if (existing.has(aclKey(rule))) continue;
 
         if (this.#applied.has(identity)) this.#warnRemoved(acl, `an ACL of ${principal} on ${resourceName}`);
-        else missing.push({ ...rule, resourcePatternType: patternType });
+        else missing.push(rule);
       }
-      if (missing.length > 0) await this.#step(acl, () => createAcls(cluster, missing));
+      if (missing.length > 0) await this.#step(acl, () => createAcls(cluster, missing.map(creationOf)));
     }
   }
 
