@@ -6,9 +6,11 @@
  * Whatever is cached lives long enough to reach V8's old generation, which only a full garbage collection frees. So a
  * small append is copied into a pooled chunk, and leaves no object of its own behind (ADR 0006).
  */
+
 import { copyOf } from '../../../protocol/wire/copy.ts';
 import { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { Ring } from '../../common/collections/ring.ts';
+import type { FetchData } from './fetch-data.ts';
 import { cutBatches, startOfBatch } from './segments/batch-walk.ts';
 
 /** The memory overhead of the JavaScript objects for each chunk. */
@@ -73,12 +75,8 @@ interface Chunk {
   length: number;
 }
 
-export interface TailRead {
-  /** Complete batches. Pooled buffers are retained on behalf of the reader, which must release them (`BufferPool`). */
-  readonly records: Buffer[];
-  readonly sizeInBytes: number;
-  readonly nextOffset: number;
-}
+/** Pooled buffers are retained on behalf of the reader, which must release them (`BufferPool`). */
+export type TailRead = Pick<FetchData, 'records' | 'sizeInBytes' | 'nextOffset'>;
 
 /** The cached batches of a single log, which count towards a shared `TailBudget`. */
 export class TailCache {

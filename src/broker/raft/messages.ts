@@ -51,22 +51,16 @@ export interface VoteResponse extends LeaderView {
   readonly voteGranted: boolean;
 }
 
-export interface BeginQuorumEpochRequest extends ClusterRequest {
+export interface BeginQuorumEpochRequest extends ClusterRequest, Omit<LeaderView, 'error'> {
   readonly voter: ReplicaKey;
-  readonly leaderId: number;
-  readonly leaderEpoch: number;
-  readonly leaderEndpoints: readonly VoterEndpoint[];
 }
 
-export interface EndQuorumEpochRequest extends ClusterRequest {
-  readonly leaderId: number;
-  readonly leaderEpoch: number;
+export interface EndQuorumEpochRequest extends ClusterRequest, Omit<LeaderView, 'error'> {
   /**
    * The voters that the resigning leader proposes as its successors, in order of preference. A directory ID of
    * `NO_DIRECTORY` matches any directory.
    */
   readonly preferredCandidates: readonly ReplicaKey[];
-  readonly leaderEndpoints: readonly VoterEndpoint[];
 }
 
 export interface FetchRequest extends ClusterRequest {

@@ -1,12 +1,9 @@
 /** Opens the `__cluster_metadata-0` log for the quorum. */
 
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
-import type { Clock } from '../../common/platform/clock.ts';
-import type { FileSystem } from '../../common/platform/files/file-system.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { isSameSession, recordSession } from '../log/directories/disk-session.ts';
-import { Log } from '../log/log.ts';
+import { Log, type LogOptions } from '../log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
 import { MAX_BATCH_BYTES, METADATA_TOPIC_ID, type RaftLog } from './raft-log.ts';
 
@@ -25,16 +22,10 @@ const metadataLogConfig: LogConfig = {
   messageTimestampAfterMaxMs: Number.POSITIVE_INFINITY,
 };
 
-export interface RaftLogOptions {
-  /** The log is never truncated at or below this offset. */
-  readonly committedOffset?: number;
+export interface RaftLogOptions extends Pick<LogOptions, 'directory' | 'fs' | 'clock' | 'logger' | 'committedOffset'> {
   /** `metadata.log.segment.bytes` and `metadata.log.segment.ms`. Defaults match Kafka's. */
   readonly segments?: { readonly bytes: number; readonly ms: number } | undefined;
-  readonly directory: string;
-  readonly fs: FileSystem;
-  readonly clock: Clock;
   readonly random: Random;
-  readonly logger: Logger;
 }
 
 /**

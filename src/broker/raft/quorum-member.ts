@@ -29,6 +29,7 @@ export interface QuorumMemberOptions {
   readonly local: ReplicaKey;
   readonly config: RaftConfig;
   readonly store: QuorumStateStore;
+  /** The voting restriction of a static voter that started with an empty directory, until it has caught up. */
   readonly catchUp?: CatchUp | undefined;
   readonly clock: Clock;
   readonly random: Random;
@@ -324,7 +325,7 @@ export class QuorumMember {
   }
 }
 
-export type QuorumStateName = 'unattached' | 'prospective' | 'candidate' | 'leader' | 'follower' | 'resigned';
+export type QuorumStateName = EpochState['name'];
 
 export const quorumTransitions: Readonly<Record<QuorumStateName, readonly QuorumStateName[]>> = {
   // An unattached replica stays unattached when it sees a higher epoch or casts a vote. It becomes prospective when its

@@ -3,17 +3,12 @@ import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildKRaftControlBatch, type KRaftControl } from '../../../protocol/records/control.ts';
-import { type Clock, steadyMs } from '../../common/platform/clock.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
-import type { Random } from '../../common/platform/random.ts';
-import type { CatchUp } from './catch-up.ts';
+import { steadyMs } from '../../common/platform/clock.ts';
 import { type EpochState, type Follower, leaderIdOf } from './epoch-state.ts';
 import { type LoggedBatch, loggedControl, readBatch, type Voters } from './logged-batch.ts';
 import type { LeaderView, OffsetAndEpoch, Peer, VoterEndpoint } from './messages.ts';
 import { PendingAppends } from './pending-appends.ts';
-import { QuorumMember } from './quorum-member.ts';
-import type { QuorumStateStore } from './quorum-state.ts';
-import type { RaftConfig } from './raft-config.ts';
+import { QuorumMember, type QuorumMemberOptions } from './quorum-member.ts';
 import type { RaftListener } from './raft-listener.ts';
 import { MAX_BATCH_BYTES, type RaftLog } from './raft-log.ts';
 import { readLog, readSnapshot, readSnapshotControls } from './replay.ts';
@@ -22,20 +17,12 @@ import type { SnapshotStore } from './snapshot-store.ts';
 import { VoterHistory } from './voter-history.ts';
 import { isVoter, type Voter, voterWithId, withEndpoints } from './voter-set.ts';
 
-export interface RaftCoreOptions {
-  readonly local: ReplicaKey;
+export interface RaftCoreOptions extends QuorumMemberOptions {
   readonly clusterId: string;
-  readonly config: RaftConfig;
   readonly log: RaftLog;
   readonly snapshots: SnapshotStore;
-  readonly store: QuorumStateStore;
   /** The voters from `controller.quorum.voters`. They are used until a voter set is written to the log. */
   readonly staticVoters: Voters;
-  /**
-   * The voting restriction of a static voter that started with an empty directory and has not caught up yet. Undefined
-   * for other replicas.
-   */
-  readonly catchUp?: CatchUp | undefined;
   /** An offset that this node knew to be committed before it started, according to a file outside the log. */
   readonly committedBeforeStart?: number;
   /** The bootstrap servers to query while no leader is known. */
@@ -45,9 +32,6 @@ export interface RaftCoreOptions {
    * (`controller.quorum.auto.join.enable`).
    */
   readonly joinsQuorum?: boolean;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
   readonly listener: RaftListener;
 }
 

@@ -1,13 +1,22 @@
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
+import type { Log } from '../log/log.ts';
 
 /** The log operations that the quorum needs. Implemented by `Log` in `src/broker/log`. */
-export interface RaftLog {
-  readonly logStartOffset: number;
-  readonly logEndOffset: number;
-  /** All records below this offset have been flushed. */
-  readonly recoveryPoint: number;
-  /** The total size of the segment files. */
-  readonly sizeInBytes: number;
+export interface RaftLog
+  extends Pick<
+    Log,
+    | 'logStartOffset'
+    | 'logEndOffset'
+    | 'recoveryPoint'
+    | 'sizeInBytes'
+    | 'updateHighWatermark'
+    | 'latestEpoch'
+    | 'endOffsetForEpoch'
+    | 'truncateFullyAndStartAt'
+    | 'incrementLogStartOffset'
+    | 'deleteOldSegments'
+    | 'flush'
+  > {
   /** Appends complete batches, and resolves with the offset assigned to the first one as `baseOffset`. */
   appendAsLeader(
     records: Buffer,
@@ -19,23 +28,8 @@ export interface RaftLog {
     startOffset: number,
     options: { readonly maxBytes: number; readonly minOneMessage: boolean; readonly isolation: 'logEnd' },
   ): Promise<{ readonly records: readonly Buffer[] }>;
-  updateHighWatermark(offset: number): void;
-  /** The epoch of the latest batch; undefined if the log is empty. */
-  latestEpoch(): number | undefined;
-  /**
-   * The end offset of the largest epoch less than or equal to `epoch`; null if `epoch` is newer than the latest epoch.
-   */
-  endOffsetForEpoch(epoch: number): { readonly leaderEpoch: number; readonly endOffset: number } | null;
   /** Removes all records at or after `offset`. */
   truncateTo(offset: number): Promise<void>;
-  /** Removes all records. The next batch starts at `offset`. */
-  truncateFullyAndStartAt(offset: number): Promise<void>;
-  /** Advances the log start offset. Records below `offset` are covered by a snapshot and are no longer served. */
-  incrementLogStartOffset(offset: number): void;
-  /** Deletes segments below the log start offset. */
-  deleteOldSegments(): Promise<number>;
-  /** Resolves when all appended records are on disk. */
-  flush(): Promise<void>;
   close(): Promise<void>;
 }
 

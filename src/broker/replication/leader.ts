@@ -4,6 +4,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { UnknownProducers } from '../log/admission/unknown-producers.ts';
 import type { Log } from '../log/log.ts';
+import type { PartitionAlteration } from '../metadata/control/alter-partition.ts';
 import { type BrokerRegistration, hasOnlineDirectory, type PartitionRegistration } from '../metadata/image/image.ts';
 import { effectiveMinIsr } from '../metadata/min-isr.ts';
 import { type FollowerFetch, FollowerProgress } from './follower-progress.ts';
@@ -17,15 +18,8 @@ export interface LeadingReplica {
 }
 
 /** A proposed ISR change, as in AlterPartition. */
-export interface IsrChange {
+export interface IsrChange extends Omit<PartitionAlteration, 'leaderRecoveryState'> {
   readonly topicId: string;
-  readonly partitionIndex: number;
-  readonly leaderEpoch: number;
-  readonly partitionEpoch: number;
-  /**
-   * The proposed ISR. If a replica's `brokerEpoch` is −1, the controller does not check that replica's broker epoch.
-   */
-  readonly newIsr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[];
   /** The partition name and the previous ISR, for logging. */
   readonly name: string;
   readonly before: readonly number[];

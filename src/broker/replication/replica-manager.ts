@@ -3,11 +3,12 @@ import { noReplicaMessage } from '../../../protocol/produce.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
-import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { count } from '../../common/text/wording.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import type { Log } from '../log/log.ts';
+import type { ReplicaAssignment } from '../metadata/controller-requests.ts';
 import {
   DirectoryId,
   type MetadataImage,
@@ -22,31 +23,20 @@ import { Partition, type PartitionListener } from './partition.ts';
 import { ReplicationThrottle, type ReplicationThrottleOptions } from './replication-throttle.ts';
 import { type TotalTraffic, Traffic } from './traffic.ts';
 
-export interface ReplicaManagerOptions {
-  readonly localBrokerId: number;
-  readonly brokerEpoch: () => number;
+export interface ReplicaManagerOptions
+  extends Omit<IsrChangesOptions, 'brokerId'>,
+    Pick<LeaderPorts, 'localBrokerId' | 'mayBeFenced' | 'maxLagMs'> {
   readonly logs: LogManager;
-  readonly clock: Clock;
-  readonly logger: Logger;
   /** Returns the latest metadata image, which may not have been applied to the replicas yet. */
   readonly image: () => MetadataImage;
   /** See `MetadataNode.uncleanElection`. */
   readonly uncleanElection?: (topicId: string, partition: number) => UncleanElection | undefined;
-  readonly mayBeFenced: LeaderPorts['mayBeFenced'];
-  /** `replica.lag.time.max.ms` */
-  readonly maxLagMs: number;
   /** The quotas for throttled replicas. See `ReplicationThrottle`. */
   readonly throttle: Pick<ReplicationThrottleOptions, 'windows' | 'windowMs'> & {
     readonly bytesPerSecond: (role: ReplicationThrottleOptions['role']) => number;
   };
-  /** Sends AlterPartition to the active controller. */
-  readonly alterPartitions: IsrChangesOptions['alterPartitions'];
   /** Called if a log is not in the directory recorded in the metadata, with its actual directory ID or `LOST`. */
-  readonly onMisplaced?: (replica: {
-    readonly topicId: string;
-    readonly partition: number;
-    readonly directoryId: string;
-  }) => void;
+  readonly onMisplaced?: (replica: ReplicaAssignment) => void;
 }
 
 /** A replica that is assigned to this broker, but has no log. */

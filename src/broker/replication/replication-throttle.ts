@@ -1,16 +1,13 @@
+import type { Windows } from '../../common/collections/sampled-rate.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Partition } from './partition.ts';
 
-export interface ReplicationThrottleOptions {
+export interface ReplicationThrottleOptions extends Windows {
   readonly clock: Clock;
   readonly localBrokerId: number;
   readonly role: 'leader' | 'follower';
   /** `leader.replication.throttled.rate` or `follower.replication.throttled.rate`, which may change at any time. */
   readonly bytesPerSecond: () => number;
-  /** `replication.quota.window.size.seconds` */
-  readonly windowMs: number;
-  /** `replication.quota.window.num` */
-  readonly windows: number;
 }
 
 interface Window {

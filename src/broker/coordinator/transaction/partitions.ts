@@ -1,5 +1,7 @@
 /** Handles AddPartitionsToTxn and AddOffsetsToTxn, and verifies that partitions belong to a transaction (KIP-890). */
+
 import type { ErrorName } from '../../../../protocol/errors.ts';
+import type { TransactionalProducer } from '../../log/admission/transaction-verifier.ts';
 import {
   concurrentTransactions,
   type DecisionContext,
@@ -7,7 +9,7 @@ import {
   type TransactionDecision,
   unknownProducerId,
 } from './decision.ts';
-import type { AddPartitionsRequest, PartitionsRequest, TransactionalProducer } from './requests.ts';
+import type { AddPartitionsRequest, PartitionsRequest } from './requests.ts';
 import { bumpsEpoch, includesAll, isEnding, type Transaction, withPartitions } from './transaction.ts';
 
 /**

@@ -2,14 +2,13 @@
  * Request and result types of the transaction coordinator. They are independent of protocol versions: the handlers
  * translate them to and from wire messages.
  */
+
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { TransactionalProducer } from '../../log/admission/transaction-verifier.ts';
 
 /** A producer ID and epoch. A producer with an older epoch is fenced. */
-export interface ProducerIdentity {
-  readonly producerId: number;
-  readonly producerEpoch: number;
-}
+export type ProducerIdentity = Omit<TransactionalProducer, 'transactionalId'>;
 
 export interface InitProducerIdRequest {
   readonly transactionalId: string;
@@ -23,10 +22,6 @@ export interface InitProducerIdRequest {
   /** Whether the producer uses two-phase commit (KIP-939). Two-phase commit transactions never time out. */
   readonly enableTwoPhaseCommit: boolean;
   readonly keepPreparedTransaction: boolean;
-}
-
-export interface TransactionalProducer extends ProducerIdentity {
-  readonly transactionalId: string;
 }
 
 export interface PartitionsRequest extends TransactionalProducer {

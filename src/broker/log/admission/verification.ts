@@ -9,11 +9,7 @@ const REFUSED_KEPT = 8;
 const REFUSED_PRODUCERS_KEPT = 1000;
 
 /** The fields of a transactional batch that verification needs. */
-export interface TransactionalBatch {
-  readonly producerId: number;
-  readonly producerEpoch: number;
-  readonly baseSequence: number;
-}
+export type TransactionalBatch = Pick<BatchView, 'producerId' | 'producerEpoch' | 'baseSequence'>;
 
 /** Receives the coordinator's response. Must not throw. */
 export interface VerificationListener {

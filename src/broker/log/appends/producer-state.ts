@@ -25,15 +25,10 @@ const BATCHES_KEPT = 10;
 const NO_OFFSET = -1;
 const NO_BATCHES: readonly ProducedBatch[] = [];
 
-interface MutableEntry {
-  readonly producerId: number;
-  producerEpoch: number;
-  coordinatorEpoch: number;
-  lastTimestamp: number;
-  currentTransactionFirstOffset: number;
+type Mutable<T> = { -readonly [K in keyof T]: T[K] };
+
+interface MutableEntry extends Mutable<ProducerEntry> {
   batches: ProducedBatch[];
-  previousLeaderBatches?: readonly ProducedBatch[] | undefined;
-  recalledBatches?: readonly ProducedBatch[] | undefined;
   /** The leader epoch of the producer's last batch, or `NO_EPOCH` if it is unknown. */
   leaderEpoch: number;
   /** When its last batch was appended. For a loaded producer, the first expiry check sets this. */

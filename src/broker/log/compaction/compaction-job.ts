@@ -14,6 +14,7 @@ import { batchFault } from '../appends/batch-fault.ts';
 import { baseOffsetAt } from '../segments/batch-walk.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import {
+  type BatchLimits,
   type FilterOptions,
   filterBatch,
   type IndexOptions,
@@ -25,17 +26,13 @@ import { ObsoleteOffsets } from './obsolete-offsets.ts';
 import { OffsetMap } from './offset-map.ts';
 import { TransactionTracker } from './transaction-tracker.ts';
 
-export interface CompactionInput {
+export interface CompactionInput extends Pick<BatchLimits, 'maxRecordBytes' | 'maxBatchBytes'> {
   /** The maximum size of the offset map, in bytes. */
   readonly mapBytes: number;
   readonly mapLoadFactor: number;
   /** The first offset that has not been compacted yet. */
   readonly startOffset: number;
   readonly nowMs: number;
-  /** `max.decompressed.message.bytes` */
-  readonly maxRecordBytes: number;
-  /** `samsa.max.decompressed.batch.bytes` */
-  readonly maxBatchBytes: number;
 }
 
 /** A command for the job, which responds to each one before it gets the next. */

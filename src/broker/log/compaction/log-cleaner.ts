@@ -7,6 +7,7 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import { isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
+import type { LogDirectory } from '../directories/log-directory.ts';
 import type { Log } from '../log.ts';
 import { type CleanerOptions, cleanLog, type DirtyPart } from './cleaner.ts';
 import { CompactionAborted } from './compactable-log.ts';
@@ -38,15 +39,9 @@ export const defaultCleanerConfig: CleanerConfig = {
   maxIoBytesPerSecond: Number.MAX_VALUE,
 };
 
-/** Stores the offset up to which each log has been compacted, in the `cleaner-offset-checkpoint` file. */
-export interface CleanerCheckpoint {
-  cleanerOffset(tp: Log['topicPartition']): number | undefined;
-  setCleanerOffset(tp: Log['topicPartition'], offset: number): Promise<void>;
-}
-
 export interface Cleanable {
   readonly log: Log;
-  readonly checkpoint: CleanerCheckpoint;
+  readonly checkpoint: Pick<LogDirectory, 'cleanerOffset' | 'setCleanerOffset'>;
 }
 
 export interface LogCleanerOptions {

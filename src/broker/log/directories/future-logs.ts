@@ -1,23 +1,15 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { batches } from '../../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
-import type { FileSystem } from '../../../common/platform/files/file-system.ts';
-import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogLocation, type LogOpener, pathOf } from '../log-opener.ts';
 import { RenameRefusedError } from '../segments/segment-files.ts';
 import { DiskFullError } from './disk-space.ts';
 import { futureDirectoryName, MAX_NAME } from './file-names.ts';
-import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
-import type { LogRemover } from './log-remover.ts';
+import type { LogRemover, LogRemoverOptions } from './log-remover.ts';
 
-export interface FutureLogsOptions {
-  readonly directories: LogDirectories;
-  readonly fs: FileSystem;
-  readonly logger: Logger;
-  /** Generates a unique ID of 32 hex digits for use in a directory name. */
-  readonly uniqueId: () => string;
+export interface FutureLogsOptions extends Pick<LogRemoverOptions, 'directories' | 'fs' | 'logger' | 'uniqueId'> {
   readonly opener: LogOpener;
   readonly remover: LogRemover;
   readonly current: (tp: TopicPartition) => HeldLog | undefined;

@@ -1,39 +1,31 @@
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition, TopicPartition } from '../../../../protocol/topic-partition.ts';
-import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
-import type { Clock } from '../../../common/platform/clock.ts';
-import type { FileSystem } from '../../../common/platform/files/file-system.ts';
-import type { Logger } from '../../../common/platform/logging/logger.ts';
-import type { Random } from '../../../common/platform/random.ts';
 import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { ProducerLimit } from '../appends/producer-limit.ts';
 import type { CleanerConfig } from '../compaction/log-cleaner.ts';
 import type { ExpiryClock } from '../expiry-clock.ts';
 import type { LogConfig } from '../log-config.ts';
-import type { RetentionGuard } from '../segments/retention.ts';
+import type { LogOptions } from '../log-options.ts';
 import type { DiskSpace } from './disk-space.ts';
 
-export interface LogManagerOptions extends Partial<Intervals> {
+/** The options that all logs share. */
+type Shared = 'fs' | 'clock' | 'logger' | 'random' | 'timeBudget' | 'retentionGuard' | 'minCheckpointBytes';
+
+export interface LogManagerOptions extends Partial<Intervals>, Pick<LogOptions, Shared> {
   /** The absolute paths of the log directories. Missing directories are created. */
   readonly dirs: readonly string[];
   /** Directories that are known to be unusable. */
   readonly offlineDirs?: ReadonlySet<string>;
   /** The `directory.id` of each directory, by path. */
   readonly directoryIds?: ReadonlyMap<string, string>;
-  readonly fs: FileSystem;
-  readonly clock: Clock;
   /** The clock used to decide whether data has expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<ExpiryClock, 'now' | 'jump'>;
-  readonly retentionGuard?: RetentionGuard;
-  readonly logger: Logger;
-  readonly random?: Random;
   /**
    * Runs compaction, compression and decompression jobs. By default, they run on the event loop. The caller is
    * responsible for closing the executor.
    */
   readonly executor?: Executor;
-  readonly timeBudget?: TimeBudget;
   readonly configFor: (topic: string) => LogConfig;
   /** Whether a directory is excluded from new log placement (`cordoned.log.dirs`). */
   readonly isCordoned?: (directory: string) => boolean;
@@ -63,8 +55,6 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly recoveryParallelism?: number;
   /** See `JournalOptions.largeAppendBytes`. */
   readonly largeAppendBytes?: number;
-  /** See `LogOptions.minCheckpointBytes`. */
-  readonly minCheckpointBytes?: number;
   /** The pool of buffers that hold recently appended batches in memory. */
   readonly buffers?: BufferPool;
   /**

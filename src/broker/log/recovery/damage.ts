@@ -16,16 +16,11 @@ import type { LogStorage } from '../segments/segment-files.ts';
 import type { LogFault } from './decision.ts';
 import { copy, writing } from './salvage.ts';
 
-export interface DamagedPart {
-  readonly position: number;
+export interface DamagedPart extends DamageAt {
   /** The position of the next valid batch, or the end of the segment. */
   readonly end: number;
-  /**
-   * `offset` is the first offset that was lost, and `nextOffset` is the first intact offset after the corrupt range.
-   */
-  readonly offset: number;
+  /** The first intact offset after the corrupt range. `offset` is the first one that was lost. */
   readonly nextOffset: number;
-  readonly leaderEpoch: number;
 }
 
 /** The location of an invalid batch. */
