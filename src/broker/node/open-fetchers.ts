@@ -46,13 +46,7 @@ export function openFetchers(
     // Releases the buffer that holds the fetched records. All records in a response share that one buffer.
     release: (records) => buffers.release(records),
     fetchersPerLeader: () => view.current().numReplicaFetchers,
-    limits: {
-      maxWaitMs: config.replicaFetchWaitMaxMs,
-      minBytes: config.replicaFetchMinBytes,
-      maxBytes: config.replicaFetchResponseMaxBytes,
-      partitionMaxBytes: config.replicaFetchMaxBytes,
-      maxBackoffMs: config.replicaFetchBackoffMs,
-    },
+    limits: config,
     connect: (leaderId, fetcher) => ({
       fetch: (request) =>
         reachability.track(leaderId, brokerClient.send(leaderId, FETCH, request, `fetcher ${fetcher}`)),

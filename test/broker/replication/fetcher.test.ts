@@ -33,7 +33,13 @@ class Bench {
   constructor(replicas: Replicas) {
     this.replicas = replicas;
     this.fetcher = new Fetcher({
-      limits: { maxWaitMs: 500, minBytes: 1, maxBytes: 10_000, partitionMaxBytes: 1000, maxBackoffMs: MAX_BACKOFF_MS },
+      limits: {
+        replicaFetchWaitMaxMs: 500,
+        replicaFetchMinBytes: 1,
+        replicaFetchResponseMaxBytes: 10_000,
+        replicaFetchMaxBytes: 1000,
+        replicaFetchBackoffMs: MAX_BACKOFF_MS,
+      },
       localBrokerId: 2,
       tieredLeader: async () => ({ logStartOffset: 0, firstOffset: 5, endOfEpoch: vi.fn() }),
       brokerEpoch: () => 102,

@@ -4,6 +4,7 @@ import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
 import { DiskFullError } from '../../log/directories/disk-space.ts';
 import type { LocalStart, TieredLeader } from '../../log/remote-part.ts';
 import type { Follower } from '../follower.ts';
@@ -15,18 +16,14 @@ import { LeaderSession } from './leader-session.ts';
 export type FetchOutcome = Decoded<typeof fetchResponse>;
 type PartitionResponse = FetchOutcome['responses'][number]['partitions'][number];
 
-export interface FetcherLimits {
-  /** `replica.fetch.wait.max.ms` */
-  readonly maxWaitMs: number;
-  /** `replica.fetch.min.bytes` */
-  readonly minBytes: number;
-  /** `replica.fetch.response.max.bytes` */
-  readonly maxBytes: number;
-  /** `replica.fetch.max.bytes` */
-  readonly partitionMaxBytes: number;
-  /** `replica.fetch.backoff.ms`: the maximum backoff after an error. */
-  readonly maxBackoffMs: number;
-}
+export type FetcherLimits = Pick<
+  BrokerConfig,
+  | 'replicaFetchWaitMaxMs'
+  | 'replicaFetchMinBytes'
+  | 'replicaFetchResponseMaxBytes'
+  | 'replicaFetchMaxBytes'
+  | 'replicaFetchBackoffMs'
+>;
 
 /** The leader's log start offset and log end offset. A follower needs them to recover from OFFSET_OUT_OF_RANGE. */
 export interface LeaderLog {
@@ -172,17 +169,16 @@ export class Fetcher {
     if (this.#isClosed || this.#isTaking || this.#pause !== undefined || session.isEmpty) return;
     if (this.#pending > 0 && !(this.#pending === 1 && session.isOpen && session.hasChanges)) return;
     const { limits, localBrokerId, brokerEpoch } = this.#ports;
-    const { minBytes, maxBytes, partitionMaxBytes } = limits;
     const request = ++this.#request;
     this.#pending++;
     const response = this.#ports.fetch({
       replicaState: { replicaId: localBrokerId, replicaEpoch: brokerEpoch() },
       // Ask the leader to respond to a session's first request immediately, because later requests need the session ID
       // from that response.
-      maxWaitMs: session.isNew ? 0 : limits.maxWaitMs,
-      minBytes,
-      maxBytes,
-      ...session.next(request, partitionMaxBytes),
+      maxWaitMs: session.isNew ? 0 : limits.replicaFetchWaitMaxMs,
+      minBytes: limits.replicaFetchMinBytes,
+      maxBytes: limits.replicaFetchResponseMaxBytes,
+      ...session.next(request, limits.replicaFetchMaxBytes),
     });
     // Prevent an unhandled rejection if this request fails while an earlier response is still being processed.
     response.catch(() => {});
@@ -220,7 +216,7 @@ export class Fetcher {
   }
 
   #backoffMs(failures: number): number {
-    return exponentialBackoff(FIRST_BACKOFF_MS, this.#ports.limits.maxBackoffMs, failures);
+    return exponentialBackoff(FIRST_BACKOFF_MS, this.#ports.limits.replicaFetchBackoffMs, failures);
   }
 
   async #takeAll(request: number, { responses }: FetchOutcome): Promise<void> {
@@ -289,7 +285,7 @@ export class Fetcher {
     const { clock, throttle, limits } = this.#ports;
     if (!this.#isCurrent(followed)) return;
     this.#session.remove(followed);
-    followed.retry = clock.after(limits.maxWaitMs, () => {
+    followed.retry = clock.after(limits.replicaFetchWaitMaxMs, () => {
       if (throttle.isExceeded) this.#holdBack(followed);
       else this.#resume(followed);
     });
