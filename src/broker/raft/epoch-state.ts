@@ -2,7 +2,7 @@
 import type { LeaderProgress } from './leader-progress.ts';
 import type { Peer } from './messages.ts';
 import { initialQuorumState, type QuorumState } from './quorum-state.ts';
-import type { ReplicaKey } from './replica-key.ts';
+import { matchesReplica, type ReplicaKey } from './replica-key.ts';
 import type { PartialSnapshot } from './snapshot-store.ts';
 import type { Voter } from './voter-set.ts';
 import type { Votes } from './votes.ts';
@@ -128,13 +128,9 @@ export function grantsVote(
       const { votedKey } = state;
       // Compare the logs again even if this replica has already voted for the candidate. A candidate that repeats its
       // request after a crash may have lost unflushed records.
-      if (votedKey !== null) return isLogUpToDate && votedKey.id === candidate.id && sameDirectory(votedKey, candidate);
+      if (votedKey !== null) return isLogUpToDate && matchesReplica(votedKey, candidate);
       const leaderId = state.name === 'unattached' ? state.leaderId : (state.leader?.id ?? -1);
       return leaderId === -1 && isLogUpToDate;
     }
   }
-}
-
-function sameDirectory(voted: ReplicaKey, candidate: ReplicaKey): boolean {
-  return voted.directoryId === initialQuorumState.votedDirectoryId || voted.directoryId === candidate.directoryId;
 }

@@ -165,17 +165,8 @@ export class LeaderProgress {
   describe(voters: Voters, leaderEnd: number, nowMs: number, originMs = 0, wallClockMs = originMs + nowMs) {
     const timestamp = (ms = -1): number => (ms < 0 ? -1 : Math.min(originMs + ms, wallClockMs));
     const description = (key: ReplicaKey): ReplicaDescription => {
-      if (key.id === this.#local.id) {
-        return {
-          id: key.id,
-          directoryId: key.directoryId,
-          logEndOffset: leaderEnd,
-          lastFetchTimestamp: timestamp(nowMs),
-          lastCaughtUpTimestamp: timestamp(nowMs),
-        };
-      }
-
-      const replica = this.#find(key);
+      const own = { endOffset: leaderEnd, lastFetchMs: nowMs, lastCaughtUpMs: nowMs };
+      const replica = key.id === this.#local.id ? own : this.#find(key);
       return {
         id: key.id,
         directoryId: key.directoryId,

@@ -8,6 +8,7 @@ import { LeaderProgress } from './leader-progress.ts';
 import type { Peer } from './messages.ts';
 import {
   CorruptQuorumStateError,
+  initialQuorumState,
   type QuorumState,
   type QuorumStateForm,
   type QuorumStateStore,
@@ -242,12 +243,7 @@ export class QuorumMember {
   }
 
   #initialState(stored: QuorumState | undefined, lastEpoch: number): EpochState {
-    const { leaderEpoch, leaderId, votedId, votedDirectoryId } = stored ?? {
-      leaderEpoch: 0,
-      leaderId: -1,
-      votedId: -1,
-      votedDirectoryId: '',
-    };
+    const { leaderEpoch, leaderId, votedId, votedDirectoryId } = stored ?? initialQuorumState;
     const deadlineMs = this.#electionDeadline();
     const votedKey = votedId < 0 ? null : { id: votedId, directoryId: votedDirectoryId };
 

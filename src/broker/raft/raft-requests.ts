@@ -21,7 +21,7 @@ import type {
   VoterEndpoint,
 } from './messages.ts';
 import type { RaftCore } from './raft-core.ts';
-import { NO_DIRECTORY, type ReplicaKey } from './replica-key.ts';
+import { matchesReplica, type ReplicaKey } from './replica-key.ts';
 import { sameSnapshot } from './snapshot-store.ts';
 import { isVoter, voterKey } from './voter-set.ts';
 
@@ -299,12 +299,8 @@ export class RaftRequests {
 
   #emptyFetch(error: ErrorName): FetchResponse {
     const core = this.#core;
-    const { leaderId, leaderEpoch, leaderEndpoints } = core.leaderView();
     return {
-      error,
-      leaderId,
-      leaderEpoch,
-      leaderEndpoints,
+      ...core.leaderView(error),
       highWatermark: error === 'NONE' ? (this.#leaderHighWatermark() ?? -1) : -1,
       logStartOffset: core.log.logStartOffset,
       divergingEpoch: undefined,
@@ -328,11 +324,7 @@ export class RaftRequests {
           'a second cluster: empty its directories, and start it with the right CLUSTER_ID or with --join',
       ),
     );
-    throw new KafkaError(
-      'INCONSISTENT_CLUSTER_ID',
-      `The request is for cluster ${abridged(clusterId)}, but this controller belongs to cluster ${own}. ` +
-        "Check the controller's address.",
-    );
+    throw new KafkaError('INCONSISTENT_CLUSTER_ID', otherClusterMessage(clusterId, own));
   }
 
   #validateVoterRequest(remoteId: number, epoch: number): ErrorName | undefined {
@@ -349,10 +341,8 @@ export class RaftRequests {
     return undefined;
   }
 
-  #isMeantForThis({ id, directoryId }: ReplicaKey): boolean {
-    if (id < 0) return true;
-    const { local } = this.#core;
-    return id === local.id && (directoryId === NO_DIRECTORY || directoryId === local.directoryId);
+  #isMeantForThis(voter: ReplicaKey): boolean {
+    return voter.id < 0 || matchesReplica(voter, this.#core.local);
   }
 
   /**
@@ -362,9 +352,7 @@ export class RaftRequests {
   #backoffMs(preferred: readonly ReplicaKey[]): number {
     const { local, options, voters } = this.#core;
     const { electionBackoffMaxMs } = options.config;
-    const position = preferred.findIndex(
-      ({ id, directoryId }) => id === local.id && (directoryId === NO_DIRECTORY || directoryId === local.directoryId),
-    );
+    const position = preferred.findIndex((candidate) => matchesReplica(candidate, local));
     if (position === 0) return 0;
     if (position < 0 || !isVoter(voters, local)) return electionBackoffMaxMs;
     const base = electionBackoffMaxMs >> (preferred.length - 1);
@@ -374,4 +362,8 @@ export class RaftRequests {
 
 function hasLeader({ name }: EpochState): boolean {
   return name === 'leader' || name === 'resigned' || name === 'follower';
+}
+
+export function otherClusterMessage(clusterId: string, own: string): string {
+  return `The request is for cluster ${abridged(clusterId)}, but this controller belongs to cluster ${own}. Check the controller's address.`;
 }

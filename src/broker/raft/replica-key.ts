@@ -10,6 +10,11 @@ export interface ReplicaKey {
   readonly directoryId: string;
 }
 
+/** Whether `key` stands for `replica`. A key without a directory ID stands for any directory of its node. */
+export function matchesReplica(key: ReplicaKey, replica: ReplicaKey): boolean {
+  return key.id === replica.id && (key.directoryId === NO_DIRECTORY || key.directoryId === replica.directoryId);
+}
+
 export function describeReplica({ id, directoryId }: ReplicaKey): string {
   return `node ${id} (${directoryId === NO_DIRECTORY ? 'no directory ID' : `directory ${directoryId}`})`;
 }

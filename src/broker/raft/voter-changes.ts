@@ -2,7 +2,6 @@ import assert from 'node:assert';
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import type { KafkaError } from '../../../protocol/errors.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
-import { abridged } from '../../common/text/wording.ts';
 import type { Leader } from './epoch-state.ts';
 import type { Voters } from './logged-batch.ts';
 import type {
@@ -16,8 +15,17 @@ import type {
 } from './messages.ts';
 import type { AppendResult, RaftCore } from './raft-core.ts';
 import type { RaftPoller } from './raft-poller.ts';
+import { otherClusterMessage } from './raft-requests.ts';
 import { describeReplica, NO_DIRECTORY, type ReplicaKey } from './replica-key.ts';
-import { describeVoters, isVoter, voterWithId, withEndpoints, withoutVoter, withUpdatedVoter } from './voter-set.ts';
+import {
+  describeVoters,
+  isVoter,
+  type Voter,
+  voterWithId,
+  withEndpoints,
+  withoutVoter,
+  withUpdatedVoter,
+} from './voter-set.ts';
 
 /** Runs `work` while no other Raft task is running. */
 type Alone = <T>(work: () => Promise<T> | T) => Promise<T>;
@@ -121,18 +129,7 @@ export class VoterChanges {
         return response('REQUEST_TIMED_OUT', message);
       }
 
-      return this.#write([
-        ...core.voters,
-        {
-          voterId: voter.id,
-          voterDirectoryId: voter.directoryId,
-          endpoints: [...endpoints],
-          kRaftVersionFeature: {
-            minSupportedVersion: kraftVersions.minVersion,
-            maxSupportedVersion: kraftVersions.maxVersion,
-          },
-        },
-      ]);
+      return this.#write([...core.voters, voterOf({ voter, endpoints, kraftVersions })]);
     });
     if ('error' in appended) return appended;
 
@@ -243,22 +240,14 @@ export class VoterChanges {
     return isReachable;
   }
 
-  #applyUpdate({ voter, endpoints, kraftVersions }: UpdateVoterRequest): LeaderView {
+  #applyUpdate(request: UpdateVoterRequest): LeaderView {
     const core = this.#core;
-    const updated = {
-      voterId: voter.id,
-      voterDirectoryId: voter.directoryId,
-      endpoints: [...endpoints],
-      kRaftVersionFeature: {
-        minSupportedVersion: kraftVersions.minVersion,
-        maxSupportedVersion: kraftVersions.maxVersion,
-      },
-    };
+    const updated = voterOf(request);
 
     const leader = this.#leader()!;
-    leader.progress.heardFrom(voter, core.nowMs, core.voters);
+    leader.progress.heardFrom(request.voter, core.nowMs, core.voters);
     // With kraft.version 0, the update is kept in memory until the version is upgraded.
-    if (core.history.kraftVersion === 0) leader.updates.set(voter.id, updated);
+    if (core.history.kraftVersion === 0) leader.updates.set(updated.voterId, updated);
     else this.#write(withUpdatedVoter(core.voters, updated)!);
     return core.leaderView();
   }
@@ -285,11 +274,7 @@ export class VoterChanges {
   #wrongCluster({ clusterId }: ClusterRequest): VoterChangeResponse | undefined {
     const own = this.#core.options.clusterId;
     if (clusterId === null || sameClusterId(clusterId, own)) return undefined;
-    return response(
-      'INCONSISTENT_CLUSTER_ID',
-      `The request is for cluster ${abridged(clusterId)}, but this controller belongs to cluster ${own}. ` +
-        "Check the controller's address.",
-    );
+    return response('INCONSISTENT_CLUSTER_ID', otherClusterMessage(clusterId, own));
   }
 
   #notLeading(): VoterChangeResponse | undefined {
@@ -335,4 +320,18 @@ function incompleteVoter(voter: ReplicaKey): VoterChangeResponse {
     'INVALID_REQUEST',
     `A voter needs a node ID of 0 or more and a directory ID, but the request names ${describeReplica(voter)}.`,
   );
+}
+
+type VoterDetails = Pick<UpdateVoterRequest, 'voter' | 'endpoints' | 'kraftVersions'>;
+
+function voterOf({ voter, endpoints, kraftVersions }: VoterDetails): Voter {
+  return {
+    voterId: voter.id,
+    voterDirectoryId: voter.directoryId,
+    endpoints: [...endpoints],
+    kRaftVersionFeature: {
+      minSupportedVersion: kraftVersions.minVersion,
+      maxSupportedVersion: kraftVersions.maxVersion,
+    },
+  };
 }

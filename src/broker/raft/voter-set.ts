@@ -1,7 +1,8 @@
 /** Functions for inspecting the quorum's voter set and for changing it one voter at a time (KIP-853). */
+
 import type { Voters } from './logged-batch.ts';
 import type { RaftConfig } from './raft-config.ts';
-import { describeReplica, NO_DIRECTORY, type ReplicaKey } from './replica-key.ts';
+import { describeReplica, matchesReplica, type ReplicaKey } from './replica-key.ts';
 
 export type Voter = Voters[number];
 type Endpoint = Voter['endpoints'][number];
@@ -15,10 +16,7 @@ export function voterKey(voter: Voter): ReplicaKey {
  * compared.
  */
 export function isVoter(voters: Voters, key: ReplicaKey): boolean {
-  return voters.some(
-    ({ voterId, voterDirectoryId }) =>
-      voterId === key.id && (voterDirectoryId === NO_DIRECTORY || voterDirectoryId === key.directoryId),
-  );
+  return voters.some((voter) => matchesReplica(voterKey(voter), key));
 }
 
 export function voterWithId(voters: Voters, id: number): Voter | undefined {
