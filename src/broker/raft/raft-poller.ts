@@ -12,7 +12,7 @@ import {
   type Send,
   type VoteResponse,
 } from './messages.ts';
-import { OwnMembership } from './own-membership.ts';
+import { reportMembership } from './own-membership.ts';
 import { PeerRequests } from './peer-requests.ts';
 import type { RaftCore } from './raft-core.ts';
 import { RaftFetcher } from './raft-fetcher.ts';
@@ -49,7 +49,6 @@ export class RaftPoller {
   readonly #network: RaftNetwork;
   readonly #enqueue: Enqueue;
   readonly #peers: PeerRequests;
-  readonly #membership: OwnMembership;
   readonly #fetcher: RaftFetcher;
   readonly #warnings: RepeatedWarnings;
   #hasExplained = false;
@@ -69,7 +68,6 @@ export class RaftPoller {
     this.#peers = new PeerRequests(core.options.clock, core.options.config);
     this.#warnings = new RepeatedWarnings(core.options.clock);
     const send: Send = (...request) => this.#send(...request);
-    this.#membership = new OwnMembership(core, send);
     this.#fetcher = new RaftFetcher(core, send, (response) => this.#learn(response));
   }
 
@@ -186,7 +184,7 @@ export class RaftPoller {
     const core = this.#core;
     if (core.nowMs < state.membershipCheckMs || this.#peers.waitMs(state.leader.id) > 0) return undefined;
     state.membershipCheckMs = core.nowMs + core.options.config.fetchTimeoutMs;
-    return this.#membership.report(state);
+    return reportMembership(core, state, (...request) => this.#send(...request));
   }
 
   #pollCandidate(state: Candidate): number {

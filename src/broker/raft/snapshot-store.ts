@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { File, FileSystem } from '../../common/platform/files/file-system.ts';
+import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { checkpointName, parseCheckpoint } from './checkpoint.ts';
 import type { OffsetAndEpoch } from './messages.ts';
@@ -79,14 +79,32 @@ export class SnapshotFiles implements SnapshotStore {
     const name = checkpointName(id.endOffset, id.epoch);
     const unique = this.#random.bytes(6).readUIntBE(0, 6);
     const path = join(this.#directory, `${name.replace('.checkpoint', '')}-${unique}.checkpoint.part`);
-    const file = await this.#fs.open(path, { create: true });
-    return new PartialFile(id, file, this.#fs, {
-      directory: this.#directory,
-      name,
-      frozen: () => {
+    const fs = this.#fs;
+    const file = await fs.open(path, { create: true });
+    let size = 0;
+
+    return {
+      id,
+      get size() {
+        return size;
+      },
+      append: async (bytes) => {
+        await file.write([bytes], size);
+        size += bytes.length;
+      },
+      freeze: async (isDownload = false) => {
+        await file.sync();
+        await file.close();
+        if (isDownload) parseCheckpoint(await fs.readFile(file.path), `the leader's ${name}`);
+        await fs.rename(file.path, this.#path(id));
+        await fs.syncDirectory(this.#directory);
         this.#ids = [...this.#ids.filter((known) => !sameSnapshot(known, id)), id].sort(byOffset);
       },
-    });
+      abandon: async () => {
+        await file.close();
+        await fs.remove(file.path);
+      },
+    };
   }
 
   async size(id: OffsetAndEpoch): Promise<number> {
@@ -111,51 +129,6 @@ export class SnapshotFiles implements SnapshotStore {
 
   #path({ endOffset, epoch }: OffsetAndEpoch): string {
     return join(this.#directory, checkpointName(endOffset, epoch));
-  }
-}
-
-interface Target {
-  readonly directory: string;
-  readonly name: string;
-  readonly frozen: () => void;
-}
-
-/** A snapshot that is being written to a temporary file. `freeze` flushes the file and gives it its final name. */
-class PartialFile implements PartialSnapshot {
-  readonly id: OffsetAndEpoch;
-  readonly #file: File;
-  readonly #fs: FileSystem;
-  readonly #target: Target;
-  #size = 0;
-
-  constructor(id: OffsetAndEpoch, file: File, fs: FileSystem, target: Target) {
-    this.id = id;
-    this.#file = file;
-    this.#fs = fs;
-    this.#target = target;
-  }
-
-  get size(): number {
-    return this.#size;
-  }
-
-  async append(bytes: Buffer): Promise<void> {
-    await this.#file.write([bytes], this.#size);
-    this.#size += bytes.length;
-  }
-
-  async freeze(isDownload = false): Promise<void> {
-    await this.#file.sync();
-    await this.#file.close();
-    if (isDownload) parseCheckpoint(await this.#fs.readFile(this.#file.path), `the leader's ${this.#target.name}`);
-    await this.#fs.rename(this.#file.path, join(this.#target.directory, this.#target.name));
-    await this.#fs.syncDirectory(this.#target.directory);
-    this.#target.frozen();
-  }
-
-  async abandon(): Promise<void> {
-    await this.#file.close();
-    await this.#fs.remove(this.#file.path);
   }
 }
 
