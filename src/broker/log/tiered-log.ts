@@ -28,11 +28,12 @@ export interface SealedSegment {
  * Implements the tiered storage operations of a log, whose oldest records may exist only in remote storage (ADR 0058).
  */
 export class TieredLog {
+  /** The part of the log in remote storage. Undefined if the topic is not tiered or the broker has no remote storage. */
+  remote: RemotePart | undefined;
   readonly #state: LogState;
   readonly #shortener: LogShortener;
   readonly #options: LogOptions;
   readonly #alone: Alone;
-  #remote: RemotePart | undefined;
   /** Serializes operations that use or delete the first local segment. */
   readonly #mutex = new Mutex();
 
@@ -44,25 +45,13 @@ export class TieredLog {
   }
 
   /**
-   * The part of the log that is in remote storage. Undefined if the topic is not tiered or the broker has no remote
-   * storage.
-   */
-  get remote(): RemotePart | undefined {
-    return this.#remote;
-  }
-
-  set remote(remote: RemotePart | undefined) {
-    this.#remote = remote;
-  }
-
-  /**
    * Returns the part of the log that is in remote storage. Throws REPLICA_NOT_AVAILABLE if this broker cannot access
    * it.
    */
   requireRemote(): RemotePart {
     const missing = this.#state.head.range;
     if (missing !== undefined) throw missingIn(this.#state.name, missing.to);
-    if (this.#remote !== undefined) return this.#remote;
+    if (this.remote !== undefined) return this.remote;
     const why = 'this broker cannot read them: it is still starting, or samsa.remote.storage is not set';
     throw new KafkaError(
       'REPLICA_NOT_AVAILABLE',
@@ -89,7 +78,7 @@ export class TieredLog {
    */
   copiedUntil(): number {
     const { logStartOffset, localStartOffset } = this.#state;
-    const remote = this.#remote;
+    const remote = this.remote;
     if (remote === undefined) return logStartOffset;
     let until = remote.copiedUntil(localStartOffset);
     for (const { segment, nextOffset } of this.sealedFrom(until)) {
@@ -180,7 +169,7 @@ export class TieredLog {
     const state = this.#state;
     const copied = () =>
       state.holes.from(state.logStartOffset).filter(({ from, to }) => {
-        const until = this.#remote?.copiedUntil(Math.max(from, state.logStartOffset)) ?? -1;
+        const until = this.remote?.copiedUntil(Math.max(from, state.logStartOffset)) ?? -1;
         return from < to && to <= Math.min(until, state.localStartOffset);
       });
     if (copied().length > 0) await this.#alone('repair', () => state.holes.remove(copied()));
@@ -240,7 +229,7 @@ export class TieredLog {
         if (isUnchanged() && due.at(-1) === state.active) await state.roll(state.logEndOffset);
       });
     }
-    const copiedUntil = this.#remote?.isAway === true ? logStartOffset : this.copiedUntil();
+    const copiedUntil = this.remote?.isAway === true ? logStartOffset : this.copiedUntil();
     const endOf = ({ baseOffset }: Segment): number =>
       state.segments.higher(baseOffset)?.[0] ?? Number.POSITIVE_INFINITY;
     const deletable = due.filter((segment) => endOf(segment) <= copiedUntil);

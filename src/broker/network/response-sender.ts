@@ -7,7 +7,7 @@ import { InFlightRequest, type InFlightRequests } from './in-flight-request.ts';
 import { ResponseQueue } from './response-queue.ts';
 import { ResponseWriter, type WriterListener } from './response-writer.ts';
 
-export interface ResponseSenderListener {
+export interface ResponseSenderListener extends WriterListener {
   /** Called when the request's memory is no longer in use. */
   released(request: InFlightRequest): void;
   /**
@@ -17,14 +17,10 @@ export interface ResponseSenderListener {
   responded(): void;
   /** Schedules the connection to be processed again, because requests that were waiting may now be able to proceed. */
   scheduleSlice(): void;
-  /** Called when the client has read all responses. */
-  drained(): void;
-  /** Closes the connection because a response cannot be sent in full. */
-  broke(error: unknown): void;
 }
 
 /** Sends a connection's responses in request order, and limits the number of in-flight requests. */
-export class ResponseSender implements InFlightRequests, WriterListener {
+export class ResponseSender implements InFlightRequests {
   readonly #queue = new ResponseQueue();
   readonly #writer: ResponseWriter;
   readonly #pause: QuotaPause;
@@ -42,7 +38,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
 
   constructor(socket: Socket, ports: ConnectionPorts, listener: ResponseSenderListener) {
     const { limits, buffers, timeBudget, clock } = ports;
-    this.#writer = new ResponseWriter(socket, buffers, timeBudget, this);
+    this.#writer = new ResponseWriter(socket, buffers, timeBudget, listener);
     this.#pause = new QuotaPause(clock, () => listener.scheduleSlice());
     this.#limits = limits;
     this.#listener = listener;
@@ -169,16 +165,6 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     this.#requestCount--;
     this.#requestBytes -= request.frameBytes;
     this.#listener.released(request);
-  }
-
-  // Callbacks from the response writer
-
-  drained(): void {
-    this.#listener.drained();
-  }
-
-  broke(error: unknown): void {
-    this.#listener.broke(error);
   }
 }
 

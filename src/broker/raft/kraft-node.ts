@@ -63,7 +63,7 @@ export class KRaftNode {
   #knownLeaderId = -1;
   #idle: (() => void)[] = [];
   /**
-   * The reject callbacks of pending `#alone` calls. These calls normally settle through the outbox, but the outbox is
+   * The reject callbacks of pending `alone` calls. These calls normally settle through the outbox, but the outbox is
    * no longer processed after a failure, so they must then be rejected directly.
    */
   readonly #pending = new Set<(failure: Error) => void>();
@@ -73,7 +73,7 @@ export class KRaftNode {
     this.#core = core;
     this.#requests = new RaftRequests(core);
     this.#poller = new RaftPoller(core, this.#requests, options.network, (work) => this.#enqueue(work));
-    this.#changes = new VoterChanges(core, this.#poller, (work) => this.#alone(work), options.listenerName);
+    this.#changes = new VoterChanges(core, this.#poller, (work) => this.alone(work), options.listenerName);
     core.onWork = () => this.#enqueue(nothing);
   }
 
@@ -226,15 +226,15 @@ export class KRaftNode {
   // Requests from other nodes
 
   vote(request: VoteRequest): Promise<VoteResponse> {
-    return this.#alone(() => this.#requests.vote(request));
+    return this.alone(() => this.#requests.vote(request));
   }
 
   beginQuorumEpoch(request: BeginQuorumEpochRequest): Promise<LeaderView> {
-    return this.#alone(() => this.#requests.beginQuorumEpoch(request));
+    return this.alone(() => this.#requests.beginQuorumEpoch(request));
   }
 
   endQuorumEpoch(request: EndQuorumEpochRequest): Promise<LeaderView> {
-    return this.#alone(() => this.#requests.endQuorumEpoch(request));
+    return this.alone(() => this.#requests.endQuorumEpoch(request));
   }
 
   /**
@@ -243,18 +243,18 @@ export class KRaftNode {
    */
   async fetch(request: FetchRequest): Promise<FetchResponse> {
     const core = this.#core;
-    const now = await this.#alone(() => this.#requests.fetch(request));
+    const now = await this.alone(() => this.#requests.fetch(request));
     if (now !== undefined) return now;
     const deadlineMs = core.nowMs + request.maxWaitMs;
     await new Promise<void>((retry) => {
       core.parked.add({ deadlineMs, isDue: () => this.#requests.hasNews(request), retry });
       core.onWork();
     });
-    return this.#alone(() => this.#requests.completeFetch(request));
+    return this.alone(() => this.#requests.completeFetch(request));
   }
 
   fetchSnapshot(request: FetchSnapshotRequest): Promise<FetchSnapshotResponse> {
-    return this.#alone(() => this.#requests.fetchSnapshot(request));
+    return this.alone(() => this.#requests.fetchSnapshot(request));
   }
 
   describeQuorum(): QuorumDescription {
@@ -274,11 +274,6 @@ export class KRaftNode {
   }
 
   // Snapshots
-
-  /** Runs `work` while no other task is running. Used to change the snapshots or the log start offset. */
-  alone<T>(work: () => Promise<T> | T): Promise<T> {
-    return this.#alone(work);
-  }
 
   /** Deletes the log records that are covered by snapshot `id`. */
   async trimBefore(id: OffsetAndEpoch): Promise<void> {
@@ -313,7 +308,7 @@ export class KRaftNode {
    * have acknowledged the resignation, or after the election timeout.
    */
   async resign(): Promise<void> {
-    await this.#alone(() => {
+    await this.alone(() => {
       this.#core.isShuttingDown = true;
       this.#stepDown();
     }).catch(() => {});
@@ -345,7 +340,8 @@ export class KRaftNode {
     if (this.isOnlyVoter) await this.committed().catch(() => {});
   }
 
-  #alone<T>(work: () => Promise<T> | T): Promise<T> {
+  /** Runs `work` while no other task is running. Changes to the snapshots or the log start offset need this too. */
+  alone<T>(work: () => Promise<T> | T): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       if (this.#failure !== undefined) {
         reject(shuttingDown(this.#failure));

@@ -38,8 +38,8 @@ function bench() {
     onFatal: (failure) => fatal.push(failure),
   });
   const directories = [
-    { path: '/a', id: 'A', isOffline: false },
-    { path: '/b', id: 'B', isOffline: true },
+    { path: '/a', id: 'A', isOffline: false, wasCleanlyClosed: true },
+    { path: '/b', id: 'B', isOffline: true, wasCleanlyClosed: true },
   ];
   logDirs.watch(
     { directories: () => directories } as Partial<LogManager> as LogManager,

@@ -131,15 +131,10 @@ export class TransactionEndings {
     });
   }
 
-  /** Stops completing this ID's transaction. */
-  cancel(transactionalId: string): void {
-    this.#finish(transactionalId);
-  }
-
   /** Stops completing transactions. The next coordinator completes any that are unfinished. */
   close(): void {
     this.#isClosed = true;
-    for (const transactionalId of this.#endings.keys()) this.#finish(transactionalId);
+    for (const transactionalId of this.#endings.keys()) this.finish(transactionalId);
   }
 
   async #run(transactionalId: string, ending: Ending): Promise<void> {
@@ -169,7 +164,7 @@ export class TransactionEndings {
   async #attempt(transactionalId: string, ending: Ending): Promise<boolean> {
     const { coordinatorEpoch, complete } = this.#options;
     const epoch = coordinatorEpoch(transactionalId);
-    if (epoch === undefined) return this.#finish(transactionalId);
+    if (epoch === undefined) return this.finish(transactionalId);
     if (ending.waiting.length > 0) await this.#writeMarkers(ending, epoch);
     if (ending.waiting.length > 0 || this.#endings.get(transactionalId) !== ending) return false;
     try {
@@ -183,10 +178,11 @@ export class TransactionEndings {
       ending.isComplete = false;
       if (error !== 'NOT_COORDINATOR') return false;
     }
-    return this.#endings.get(transactionalId) !== ending || this.#finish(transactionalId);
+    return this.#endings.get(transactionalId) !== ending || this.finish(transactionalId);
   }
 
-  #finish(transactionalId: string): true {
+  /** Stops completing this ID's transaction. */
+  finish(transactionalId: string): true {
     const ending = this.#endings.get(transactionalId);
     this.#endings.delete(transactionalId);
     ending?.retry?.cancel();

@@ -50,6 +50,8 @@ export interface TransactionCoordinatorOptions extends CoordinatorOptions {
   readonly markers: MarkerChannel;
 }
 
+type Operation<T> = (transaction: Transaction | undefined, context: DecisionContext) => TransactionDecision<T>;
+
 /** How long to wait for a record to be committed. Apache Kafka uses the transaction's own timeout for this instead. */
 const WRITE_TIMEOUT_MS = 30_000;
 
@@ -208,11 +210,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
   }
 
   /** Runs an operation, after waiting for any outstanding markers of the previous transaction. */
-  async #decide<T>(
-    name: string,
-    transactionalId: string,
-    operation: (transaction: Transaction | undefined, context: DecisionContext) => TransactionDecision<T>,
-  ): Promise<T> {
+  async #decide<T>(name: string, transactionalId: string, operation: Operation<T>): Promise<T> {
     await this.#endings.ended(transactionalId, this.#options.config.addPartitionsToTxnRetryBackoffMaxMs);
     try {
       return await this.#write(name, transactionalId, operation);
@@ -221,11 +219,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     }
   }
 
-  async #write<T>(
-    name: string,
-    transactionalId: string,
-    operation: (transaction: Transaction | undefined, context: DecisionContext) => TransactionDecision<T>,
-  ): Promise<T> {
+  async #write<T>(name: string, transactionalId: string, operation: Operation<T>): Promise<T> {
     const decide: WriteOperation<TransactionShard, TransactionRecord, T | KafkaError> = (shard) => {
       const known = shard.transactions.get(transactionalId);
       let decision: TransactionDecision<T>;
@@ -282,7 +276,7 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
   #continueEndings({ transactions }: TransactionShard): void {
     for (const [transactionalId, transaction] of transactions.entries()) {
       // A retry from an earlier term would carry the new coordinator epoch, and could end a later transaction.
-      this.#endings.cancel(transactionalId);
+      this.#endings.finish(transactionalId);
       if (isEnding(transaction)) void this.#endWhenCommitted(transactionalId, transaction);
     }
   }

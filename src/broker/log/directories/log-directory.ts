@@ -59,10 +59,6 @@ export class LogDirectory {
   readonly #fs: FileSystem;
   readonly #logger: Logger;
   readonly #lastWritten = new Map<string, string>();
-  #wasCleanlyClosed = false;
-  #wasUsedByKafka = false;
-  #keptWrites = false;
-  #epochBeforeKill = NO_BROKER_EPOCH;
   #isOpen = false;
   /** The contents of each checkpoint, including in-flight writes, keyed by partition directory name. */
   readonly #checkpoints = new Map<CheckpointName, ReadonlyMap<string, OffsetEntry>>();
@@ -91,6 +87,13 @@ export class LogDirectory {
   shutdownBatch: WriteBatch | undefined;
   /** The offset after the last batch that startup has replayed from the journal, by partition directory name. */
   readonly replayedTo = new Map<string, number>();
+  wasCleanlyClosed = false;
+  /** Whether the last broker to use the directory was Apache Kafka. */
+  wasUsedByKafka = false;
+  /** Whether everything that the previous broker process wrote to this directory is known to be intact. */
+  keptWrites = false;
+  /** The broker epoch of the previous process, if all of its writes survived; otherwise −1. */
+  epochBeforeKill = NO_BROKER_EPOCH;
   isOffline = false;
   /** Whether a log has failed for a reason other than its disk. The next startup must then recover the logs. */
   hasFailedLog = false;
@@ -104,15 +107,6 @@ export class LogDirectory {
     this.salvage = new SalvageFiles(fs, path);
     this.#fs = fs;
     this.#logger = logger;
-  }
-
-  get wasCleanlyClosed(): boolean {
-    return this.#wasCleanlyClosed;
-  }
-
-  /** Whether the last broker to use the directory was Apache Kafka. */
-  get wasUsedByKafka(): boolean {
-    return this.#wasUsedByKafka;
   }
 
   /**
@@ -133,18 +127,8 @@ export class LogDirectory {
    */
   async checkpointLogEnds(logEnds: readonly OffsetEntry[]): Promise<void> {
     const lowered = logEnds.filter((end) => end.offset < (this.highWatermark(end) ?? 0));
-    if (this.#wasUsedByKafka || lowered.length > 0) await this.#edit(HIGH_WATERMARKS, byName(lowered));
-    this.#wasUsedByKafka = false;
-  }
-
-  /** Whether everything that the previous broker process wrote to this directory is known to be intact. */
-  get keptWrites(): boolean {
-    return this.#keptWrites;
-  }
-
-  /** The broker epoch of the previous process, if all of its writes survived; otherwise −1. */
-  get epochBeforeKill(): number {
-    return this.#epochBeforeKill;
+    if (this.wasUsedByKafka || lowered.length > 0) await this.#edit(HIGH_WATERMARKS, byName(lowered));
+    this.wasUsedByKafka = false;
   }
 
   /** Stores the broker epoch on disk, so that the next startup can report it as `epochBeforeKill`. */
@@ -260,17 +244,17 @@ export class LogDirectory {
     }
 
     this.#isOpen = true;
-    this.#keptWrites = isSameSession(this.#fs, this.path);
-    this.#epochBeforeKill = epochOfSession(this.#fs, this.path);
+    this.keptWrites = isSameSession(this.#fs, this.path);
+    this.epochBeforeKill = epochOfSession(this.#fs, this.path);
     // Remove the recorded epoch before recovery, which may truncate a log. Otherwise, if this startup were interrupted,
     // the next one would wrongly assume that the logs are still complete.
-    if (this.#epochBeforeKill !== NO_BROKER_EPOCH) await forgetEpoch(this.#fs, this.path);
+    if (this.epochBeforeKill !== NO_BROKER_EPOCH) await forgetEpoch(this.#fs, this.path);
 
     for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
 
     const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
     if (marker !== null) {
-      this.#wasCleanlyClosed = true;
+      this.wasCleanlyClosed = true;
       await this.#fs.remove(`${this.path}/${CLEAN_SHUTDOWN}`);
       await this.#fs.syncDirectory(this.path);
     }
@@ -302,7 +286,7 @@ export class LogDirectory {
 
     // After a crash, the entries for the partition directories may not have reached the disk yet. Flush them now,
     // because the metadata will assume that these logs exist.
-    if (!this.#wasCleanlyClosed && logs.length > 0) await this.#fs.syncDirectory(this.path);
+    if (!this.wasCleanlyClosed && logs.length > 0) await this.#fs.syncDirectory(this.path);
     return { logs, leftovers };
   }
 
@@ -416,7 +400,7 @@ export class LogDirectory {
     try {
       const text = bytes.toString();
       const entries = parseOffsets(text, path);
-      if (checkpoint === HIGH_WATERMARKS) this.#wasUsedByKafka = isKafkasCheckpoint(text);
+      if (checkpoint === HIGH_WATERMARKS) this.wasUsedByKafka = isKafkasCheckpoint(text);
       return byName(entries);
     } catch (error) {
       this.#logger.warn({ err: error }, 'a checkpoint is unreadable; resetting its offsets to 0');

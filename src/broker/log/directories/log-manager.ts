@@ -204,13 +204,8 @@ export class LogManager {
     return this.#opener.openFiles;
   }
 
-  directories(): Pick<LogDirectory, 'path' | 'id' | 'isOffline' | 'wasCleanlyClosed'>[] {
-    return this.#directories.all.map(({ path, id, isOffline, wasCleanlyClosed }) => ({
-      path,
-      id,
-      isOffline,
-      wasCleanlyClosed,
-    }));
+  directories(): readonly Readonly<Pick<LogDirectory, 'path' | 'id' | 'isOffline' | 'wasCleanlyClosed'>>[] {
+    return this.#directories.all;
   }
 
   /** Whether any log directory lists the log in its inventory, whether or not the log is still there. */
