@@ -299,10 +299,7 @@ export class SocketServer {
       onConnection: (socket) => this.#accept(socket, listener),
       onError: (err) => {
         this.#byListener.get(listener.name)!.refused++;
-        this.#ports.warnings.warn(`${listener.name} ${err.message}`, (leftOut) => {
-          const fields = { listener: listener.name, err, leftOut };
-          this.#options.logger.warn(fields, `connection was rejected: ${err.message}`);
-        });
+        this.#warn(listener, err.message, { err }, `connection was rejected: ${err.message}`);
       },
     });
   }
@@ -339,10 +336,7 @@ export class SocketServer {
 
     const refuse = (reason: string): void => {
       counts.refused++;
-      this.#ports.warnings.warn(`${listener.name} ${ip} ${reason}`, (leftOut) => {
-        const fields = { listener: listener.name, clientHost: ip, leftOut };
-        this.#options.logger.warn(fields, `connection was rejected: ${reason}`);
-      });
+      this.#warn(listener, `${ip} ${reason}`, { clientHost: ip }, `connection was rejected: ${reason}`);
       socket.destroy();
     };
 
@@ -391,12 +385,14 @@ export class SocketServer {
         if (isPlaintextClient) this.onTlsMismatch(listener.name, ip, true);
         this.#handshakes--;
         this.#byListener.get(listener.name)!.failedHandshakes++;
-        this.#ports.warnings.warn(`${listener.name} ${ip} ${reason}`, (leftOut) => {
-          const fields = { listener: listener.name, clientHost: ip, leftOut };
-          this.#options.logger.warn(fields, `TLS handshake failed: ${reason}`);
-        });
+        this.#warn(listener, `${ip} ${reason}`, { clientHost: ip }, `TLS handshake failed: ${reason}`);
       },
     });
+  }
+
+  #warn({ name }: ListenerConfig, subject: string, fields: object, message: string): void {
+    const { warnings, logger } = this.#ports;
+    warnings.warn(`${name} ${subject}`, (leftOut) => logger.warn({ listener: name, ...fields, leftOut }, message));
   }
 
   #serve(socket: Socket, connection: SocketConnection): void {

@@ -121,14 +121,8 @@ export class IsrChanges {
   }
 
   #log(changes: readonly IsrChange[]): void {
-    const partitions = new Map<string, string[]>();
-    for (const change of changes) {
-      const what = describeChange(change);
-      const names = partitions.get(what) ?? [];
-      partitions.set(what, names);
-      names.push(change.name);
-    }
-    for (const [what, names] of partitions) {
+    for (const [what, alike] of Map.groupBy(changes, describeChange)) {
+      const names = alike.map(({ name }) => name);
       logPartitions(this.#options.logger, names, (where) => `${what} of ${where}`);
     }
   }

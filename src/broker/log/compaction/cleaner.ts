@@ -4,12 +4,13 @@
  * are processed by a job (`compaction-job.ts`), which runs on a worker thread if one is available. Equivalent to
  * Kafka's `Cleaner`.
  */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { nextIteration } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { freeMemory } from '../../../common/platform/free-memory.ts';
 import type { Executor } from '../../../common/platform/workers/executor.ts';
-import type { Segment } from '../segments/segment.ts';
+import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
 import { type CompactableLog, CompactionAborted } from './compactable-log.ts';
 import type { CompactionCommand, Done, KeptBatches, SegmentOptions } from './compaction-job.ts';
 import { RunningJob } from './running-job.ts';
@@ -337,9 +338,6 @@ interface GroupLimits {
   readonly endOffset: number;
 }
 
-/** Indexes store offsets relative to the segment's base offset, in 32 bits. */
-const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
-
 /**
  * Splits the segments into groups, each of which is compacted into one new segment. A group's total size before
  * compaction stays within the limits, except that an oversized segment forms a group of its own.
@@ -349,11 +347,8 @@ export function groupSegments<T extends SegmentSizes>(segments: readonly T[], li
   let sizes = { log: 0, offsets: 0, times: 0 };
   for (const [at, segment] of segments.entries()) {
     const group = groups.at(-1);
-    const grown = {
-      log: sizes.log + segment.sizeInBytes,
-      offsets: sizes.offsets + segment.offsetIndexBytes,
-      times: sizes.times + segment.timeIndexBytes,
-    };
+    const own = { log: segment.sizeInBytes, offsets: segment.offsetIndexBytes, times: segment.timeIndexBytes };
+    const grown = { log: sizes.log + own.log, offsets: sizes.offsets + own.offsets, times: sizes.times + own.times };
 
     const lastOffset = (segments[at + 1]?.baseOffset ?? limits.endOffset) - 1;
     const fits =
@@ -368,11 +363,7 @@ export function groupSegments<T extends SegmentSizes>(segments: readonly T[], li
       sizes = grown;
     } else {
       groups.push([segment]);
-      sizes = {
-        log: segment.sizeInBytes,
-        offsets: segment.offsetIndexBytes,
-        times: segment.timeIndexBytes,
-      };
+      sizes = own;
     }
   }
 

@@ -18,15 +18,11 @@ const MANY_CHANGED = 50;
  * down.
  */
 export async function closeLogs(logs: readonly HeldLog[], logger: Logger): Promise<void> {
-  const homes = new Set(logs.map(({ home }) => home));
-  await Promise.all(
-    [...homes].map((home) => {
-      const inside = logs.filter((held) => held.home === home).map(({ log }) => log);
-      return closeHome(home, inside);
-    }),
-  );
+  const byHome = Map.groupBy(logs, ({ home }) => home);
+  await Promise.all(Array.from(byHome, ([home, held]) => closeHome(home, held)));
 
-  async function closeHome(home: LogDirectory, inside: readonly HeldLog['log'][]): Promise<void> {
+  async function closeHome(home: LogDirectory, held: readonly HeldLog[]): Promise<void> {
+    const inside = held.map(({ log }) => log);
     const failed = (err: unknown, log: string): void => {
       home.isOffline = true;
       logger.error({ err, log }, 'failed to close a log; it will be recovered at the next startup');

@@ -2,8 +2,10 @@
  * Selects the segments that retention should delete. It always takes the oldest segments first, and only those below
  * the high watermark.
  */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { largestTimestampIn } from './batch-scan.ts';
 import type { Segment } from './segment.ts';
 
 export interface RetentionBounds {
@@ -81,21 +83,13 @@ export async function confirmedTimestamp(segment: Segment): Promise<number> {
   const { timestamp, offset } = await segment.largestTimestamp();
   try {
     // Even a genuine entry may not be the last one, so check all the batches after it.
-    const isConfirmed = (await largestFrom(segment, await segment.startFor(offset))) === timestamp;
-    const largest = isConfirmed ? timestamp : await largestFrom(segment, 0);
+    const largestFrom = (position: number) => largestTimestampIn(segment.scan(position), { timestamp: -1, offset });
+    const isConfirmed = (await largestFrom(await segment.startFor(offset))).timestamp === timestamp;
+    const largest = isConfirmed ? timestamp : (await largestFrom(0)).timestamp;
     return largest >= 0 ? largest : await segment.lastModifiedMs();
   } catch (error) {
     // The segment is corrupt, so the index cannot be verified against it.
     if (!(error instanceof KafkaError)) throw error;
     return segment.retentionTimestamp();
   }
-}
-
-/** The largest timestamp of the batches from byte `position` on, or −1 if they have none. */
-async function largestFrom(segment: Segment, position: number): Promise<number> {
-  let largest = -1;
-  for await (const located of segment.scan(position)) {
-    for (const { batch } of located) largest = Math.max(largest, batch.maxTimestamp);
-  }
-  return largest;
 }
