@@ -1,4 +1,5 @@
 import assert from 'node:assert';
+import { isDeepStrictEqual } from 'node:util';
 import { type Clock, steadyMs } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -304,14 +305,7 @@ export class QuorumMember {
   /** Writes the state to disk if it has changed. */
   persist(): Promise<void> | undefined {
     const state = durableState(this.state, this.#local);
-    const before = this.#written;
-    const isSame =
-      before !== undefined &&
-      before.leaderEpoch === state.leaderEpoch &&
-      before.leaderId === state.leaderId &&
-      before.votedId === state.votedId &&
-      before.votedDirectoryId === state.votedDirectoryId;
-    if (isSame) return undefined;
+    if (isDeepStrictEqual(state, this.#written)) return undefined;
     this.#written = state;
     const form: QuorumStateForm =
       this.#history.kraftVersion === 0

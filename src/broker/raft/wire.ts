@@ -45,18 +45,15 @@ function exchange<A extends RaftApi, Req extends Message, Res extends Message>(
 
 export const exchanges: ExchangeTable = {
   vote: exchange(VOTE, {
-    encode: ({ clusterId, voter, replica, replicaEpoch, lastOffset, lastOffsetEpoch, preVote }) => ({
+    encode: ({ clusterId, voter, replica, ...candidacy }) => ({
       clusterId,
       voterId: voter.id,
       topics: topic({
+        ...candidacy,
         partitionIndex: 0,
-        replicaEpoch,
         replicaId: replica.id,
         replicaDirectoryId: replica.directoryId,
         voterDirectoryId: voter.directoryId,
-        lastOffset,
-        lastOffsetEpoch,
-        preVote,
       }),
     }),
     decode(response, listenerName) {
@@ -91,16 +88,7 @@ export const exchanges: ExchangeTable = {
     decode: (response, listenerName) => view(response, onlyPartition(response), listenerName),
   }),
   fetch: exchange(FETCH, {
-    encode: ({
-      clusterId,
-      replica,
-      currentLeaderEpoch,
-      fetchOffset,
-      lastFetchedEpoch,
-      maxWaitMs,
-      maxBytes,
-      highWatermark,
-    }) => ({
+    encode: ({ clusterId, replica, maxWaitMs, maxBytes, highWatermark, ...position }) => ({
       clusterId,
       replicaState: { replicaId: replica.id },
       maxWaitMs,
@@ -111,10 +99,8 @@ export const exchanges: ExchangeTable = {
           topicId: METADATA_TOPIC_ID,
           partitions: [
             {
+              ...position,
               partition: 0,
-              currentLeaderEpoch,
-              fetchOffset,
-              lastFetchedEpoch,
               partitionMaxBytes: maxBytes,
               replicaDirectoryId: replica.directoryId,
               ...(highWatermark === undefined ? {} : { highWatermark: BigInt(highWatermark) }),
@@ -137,16 +123,14 @@ export const exchanges: ExchangeTable = {
     },
   }),
   fetchSnapshot: exchange(FETCH_SNAPSHOT, {
-    encode: ({ clusterId, replica, currentLeaderEpoch, snapshotId, position, maxBytes }) => ({
+    encode: ({ clusterId, replica, maxBytes, ...chunk }) => ({
       clusterId,
       replicaId: replica.id,
       maxBytes,
       topics: [
         {
           name: METADATA_TOPIC,
-          partitions: [
-            { partition: 0, currentLeaderEpoch, snapshotId, position, replicaDirectoryId: replica.directoryId },
-          ],
+          partitions: [{ ...chunk, partition: 0, replicaDirectoryId: replica.directoryId }],
         },
       ],
     }),
