@@ -23,7 +23,7 @@ import { explain, isAbort } from './explain.ts';
 import { ImportProgress } from './import-progress.ts';
 import { delimiterBytes, type InputFlags, ProduceInput } from './produce-input.ts';
 import { retentionCheck } from './retention-check.ts';
-import { encoderOf, hasSchema, type SchemaFlags } from './schemas.ts';
+import { type Encoder, encoderOf, hasSchema } from './schemas.ts';
 import { reportingWaits, type Session } from './session.ts';
 import { isInterrupted } from './standard-output.ts';
 
@@ -83,9 +83,9 @@ export async function produce(
 
   // Look up the topic first, so that an unavailable topic is reported before the user types any input.
   const { partitions } = await cluster.topic(topic, true);
-  const target = { topic, partitioner, numPartitions: partitions.length };
+  const { schemas, encode } = await encoderOf(cluster, topic, flags);
+  const target = { topic, partitioner, schemas, numPartitions: partitions.length };
   const parse = flags.parseLine ?? (await lineParser(session, target, flags));
-  const encode = await encoderOf(cluster, topic, flags);
   const checkRetention = flags.allowExpired === true ? undefined : retentionCheck(cluster, topic);
 
   /** Converts a batch to messages. A line that cannot be sent stops the import, or is left out with its outcome. */
@@ -329,7 +329,7 @@ function textMessage(flags: ProduceFlags): (line: Buffer) => Message {
   };
 }
 
-interface Target {
+interface Target extends Pick<Encoder, 'schemas'> {
   readonly topic: string;
   readonly numPartitions: number;
   readonly partitioner: PartitionerName | undefined;
@@ -358,8 +358,8 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
     const where = `line ${number}`;
     const json = parseJsonLine(line, where);
     const { topic, partition: sourcePartition, key, value, headers, keySchema, valueSchema } = json;
-    if (keySchema) checkSchemaFlags(flags, where, 'key', keySchema);
-    if (valueSchema) checkSchemaFlags(flags, where, 'value', valueSchema);
+    if (keySchema) checkEncoding(target, where, 'key', keySchema);
+    if (valueSchema) checkEncoding(target, where, 'value', valueSchema);
     if (samePartition && sourcePartition === undefined) {
       throw new UsageError(`${where} has no "partition", which --same-partition needs`);
     }
@@ -395,22 +395,21 @@ async function jsonMessage({ stderr }: Session, target: Target, flags: ProduceFl
 }
 
 /**
- * Throws unless the flags say how to encode a line that was decoded with a schema. Otherwise it would be written as JSON
+ * Throws unless it is known how to encode a line that was decoded with a schema. Otherwise it would be written as JSON
  * text, or without the framing that its consumers expect.
  */
-function checkSchemaFlags(
-  flags: SchemaFlags,
+function checkEncoding(
+  { schemas }: Target,
   where: string,
   part: 'key' | 'value',
   { id, plain, framing }: { id: number; plain?: boolean | undefined; framing?: string | undefined },
 ): void {
   const prefix = part === 'key' ? 'key-' : '';
-  const [plainFlag, framingFlag] =
-    part === 'key' ? [flags.plainKeySchema, flags.keyFraming] : [flags.plainSchema, flags.framing];
-  if (framing !== undefined && plainFlag !== undefined && framingFlag === undefined) {
+  const written = schemas[`${part}Schema`];
+  if (framing !== undefined && written?.plain === true && written.framing === undefined) {
     throw new UsageError(`${where} has a ${part} that had a framing: add --${prefix}framing ${framing}, or none`);
   }
-  if (hasSchema(flags, part)) return;
+  if (written !== undefined) return;
 
   const flag = plain === true ? `--plain-${prefix}schema ${id > 0 ? id : 'FILE'}` : `--${prefix}schema ${id}`;
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;

@@ -8,7 +8,7 @@ import { silentLogger } from '../../common/platform/logging/logger.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import { LazyRegistry, type RecordCodec } from '../../services/records/codec.ts';
 import type { ConversionOptions } from '../../services/schema-registry/formats/conversion.ts';
-import type { Choice, Choices } from '../../services/schema-registry/values.ts';
+import type { Choice, Choices, SchemaValues } from '../../services/schema-registry/values.ts';
 import type { Framing, PlainUse, SchemaChoice } from '../../services/schema-registry/wire.ts';
 import { UsageError } from './arguments.ts';
 
@@ -30,11 +30,11 @@ export interface SchemaFlags extends PlainSchemaFlags {
   readonly schemasTopic?: string;
 }
 
-/** A message that does not fit its schema is passed to `onMisfit` by its index, and must not be sent. */
-type Encode = (
-  messages: Message[],
-  onMisfit: (index: number, error: KafkaError) => void,
-) => Promise<readonly Message[]>;
+export interface Encoder {
+  readonly schemas: ReturnType<SchemaValues['used']>;
+  /** A message that does not fit its schema is passed to `onMisfit` by its index, and must not be sent. */
+  encode(messages: Message[], onMisfit: (index: number, error: KafkaError) => void): Promise<readonly Message[]>;
+}
 
 /** The maximum size of a key or value. */
 const MAX_VALUE_BYTES = 8 * 1024 * 1024;
@@ -69,17 +69,17 @@ export async function decoderOf(cluster: Cluster, topics: readonly string[], fla
   return codec;
 }
 
-/** Returns a function that encodes a batch of messages. Rejects immediately if a requested schema does not exist. */
+/** Rejects immediately if a requested schema does not exist. */
 export async function encoderOf(
   cluster: Cluster,
   topic: string,
   flags: SchemaFlags & ConversionOptions,
-): Promise<Encode> {
+): Promise<Encoder> {
   const codec = registryOf(cluster, flags.schemasTopic).codec(cluster, { task: TASK_OPTIONS });
-  const { encode } = await codec.encoder(topic, (await choicesOf(flags, true)) ?? {});
+  const { schemas, encode } = await codec.encoder(topic, (await choicesOf(flags, true)) ?? {});
   const options = { maxBytes: MAX_ENCODED_BYTES, where: () => 'the ', conversion: flags };
   await encode([], options);
-  return (messages, onMisfit) => encode(messages, { ...options, onMisfit });
+  return { schemas, encode: (messages, onMisfit) => encode(messages, { ...options, onMisfit }) };
 }
 
 /** Whether the flags name a schema to encode the keys or values with. */

@@ -192,6 +192,10 @@ describe('framings', () => {
       const produce = ['produce', 't', '--json', '--plain-schema', ...schema];
 
       expect((await cli(broker.port, produce, { stdin: lines })).stderr).toContain(`add --framing ${framing}`);
+      await samsa(['schema', 'use', 't', ...schema]);
+      const withSaved = await cli(broker.port, ['produce', 't', '--json', '--schema', 't-value'], { stdin: lines });
+      expect(withSaved.stderr).toContain(`add --framing ${framing}`);
+
       await samsa([...produce, '--framing', framing], lines);
       expect(await stored('t')).toEqual([framed, framed]);
     });
