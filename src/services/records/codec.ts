@@ -20,8 +20,10 @@ import {
   type DecodedMessage,
   hasSchemaId,
   type MessagePart,
+  mayBeInteger,
   mayHaveSchema,
   PARTS,
+  schemaMark,
 } from '../schema-registry/wire.ts';
 import { nameOf, needsPlainSchema } from './messages/undecoded.ts';
 
@@ -174,14 +176,17 @@ export class RecordCodec {
   }
 
   /**
-   * Whether a message needs the registry. A binary value possibly does, because its topic may have a plain schema.
+   * Whether a message needs the registry. A binary value possibly does, because its topic may have a plain schema, and
+   * so does one that may be a 64-bit integer.
    * @param isPlain whether a plain schema is known to be saved
    */
   #needOf(message: ConsumedMessage, isPlain: boolean): 'certain' | 'possible' | undefined {
     const { keySchema, valueSchema } = this.#options.plain ?? {};
     if (keySchema ? !isFromFiles(keySchema) : hasSchemaId(message, 'key')) return 'certain';
-    if (valueSchema ? !isFromFiles(valueSchema) : isPlain || hasSchemaId(message, 'value')) return 'certain';
-    return valueSchema === undefined && needsPlainSchema(message) ? 'possible' : undefined;
+    if (valueSchema) return isFromFiles(valueSchema) ? undefined : 'certain';
+    if (isPlain) return 'certain';
+    if (hasSchemaId(message, 'value')) return mayBeInteger(schemaMark(message, 'value')!) ? 'possible' : 'certain';
+    return needsPlainSchema(message) ? 'possible' : undefined;
   }
 
   /** Files need no registry, and no permission to read it. */

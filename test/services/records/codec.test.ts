@@ -215,6 +215,15 @@ describe('while the registry cannot be read', () => {
     expect(await samsa('consume t -e')).toMatchObject({ code: 0, stdout: `${asJson(TEA)}\n` });
   });
 
+  test('a user who is denied still reads text and 64-bit integers', async () => {
+    await use('other-value', layoutOf('avro-id'));
+    const epochMs = Buffer.from('0000019cb8c9e600', 'hex');
+    await broker.produce('t', [{ value: asJson(TEA) }, { value: 'tea' }, { value: epochMs }]);
+
+    failRegistry('TOPIC_AUTHORIZATION_FAILED');
+    expect(await samsa('consume t -e -f %o')).toMatchObject({ code: 0, stdout: '012' });
+  });
+
   test.each(['NOT_LEADER_OR_FOLLOWER', 'TOPIC_AUTHORIZATION_FAILED'] as const)(
     'consume fails with %s, and its group skips nothing',
     async (error) => {
