@@ -81,6 +81,10 @@ test('an epoch time in any unit is stored as that time, or refused if the field 
   await fc.assert(property);
 });
 
+test.each(['0001-01-01T00:00:00.000Z', '9999-12-31T23:59:59.999Z'])('the placeholder %s may be a number', (iso) => {
+  expect(stored(time('timestamp-millis'), String(Date.parse(iso)))).toBe(iso);
+});
+
 test('a JSON number counts days, unless it is a date without separators or an epoch time', () => {
   const date = time('date', 'int');
   expect([stored(date, '20516'), stored(date, '20260304')]).toEqual(['2026-03-04', '2026-03-04']);

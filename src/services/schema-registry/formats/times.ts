@@ -17,6 +17,8 @@ const WITH_UNIT = /^(-?\d+(?:\.\d+)?)(s|ms|us|ns)$/;
 const UNITS = ['s', 'ms', 'us', 'ns'];
 const NANOS = 1_000_000_000n;
 const DAY_MS = 86_400_000;
+/** 0001-01-01 and 9999-12-31, which databases and languages use for "never", in days since 1970. */
+const SENTINEL_DAYS = [-719_162, 2_932_896];
 const TIME_EXAMPLES = {
   date: 'date, such as "2024-02-29"',
   time: 'time of day, such as "12:00:00"',
@@ -84,13 +86,13 @@ export class TimeConverter {
 
 /**
  * Whether the size of a number shows that it counts the type's unit. The timestamps that pass span three powers of ten,
- * from April 1970 to 2286 and as far back, so no number passes in two units.
+ * from April 1970 to 2286 and as far back, so only the count of a sentinel day passes in two units.
  */
 export function isPlausible(count: number, { name, digits }: TimeType): boolean {
   if (name === 'time' || count === 0) return true;
   if (name === 'date') return Math.abs(count) < 3e6;
-  const seconds = Math.abs(count) / POWERS_OF_TEN[digits]!;
-  return seconds >= 1e7 && seconds < 1e10;
+  const seconds = count / POWERS_OF_TEN[digits]!;
+  return (Math.abs(seconds) >= 1e7 && Math.abs(seconds) < 1e10) || SENTINEL_DAYS.includes(Math.floor(seconds / 86_400));
 }
 
 /** Returns a count with its unit, such as `1500ms`, which needs no plausible size. */
