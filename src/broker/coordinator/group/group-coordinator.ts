@@ -126,7 +126,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
   protected buildShard(ports: ShardPorts<GroupRecord>): GroupShard {
     const { clock, expiryClock = clock, config, random, grace } = this.#options;
     const { counts, usage } = this;
-    return new GroupShard(ports, { config, random, pace: this.#pace, grace, expiryClock, counts, usage });
+    return new GroupShard({ ...ports, config, random, pace: this.#pace, grace, expiryClock, counts, usage });
   }
 
   readonly usage: GroupState['usage'] = (kind) => {

@@ -1,6 +1,6 @@
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { logList } from '../../../common/platform/logging/log-list.ts';
-import type { Shard, ShardPorts } from '../runtime/shard.ts';
+import type { Shard } from '../runtime/shard.ts';
 import type { Offset } from '../runtime/timeline.ts';
 import type { ClassicGroup } from './classic/group.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
@@ -13,7 +13,7 @@ import {
   type OffsetCommitRecord,
   offsetTombstone,
 } from './group-records.ts';
-import { GroupState, type GroupStateOptions, type GroupWrite, type SavedGroup } from './group-state.ts';
+import { GroupState, type GroupStatePorts, type GroupWrite, type SavedGroup } from './group-state.ts';
 import { ModernGroup } from './modern/modern-group.ts';
 import { groupTypeOf, type ModernRecord } from './modern/modern-records.ts';
 import { deleteOrphanedOffsets } from './offsets/delete-offsets.ts';
@@ -40,8 +40,8 @@ export class GroupShard implements Shard<GroupRecord> {
   readonly state: GroupState;
   #isLoaded = false;
 
-  constructor(ports: ShardPorts<GroupRecord>, options: GroupStateOptions) {
-    this.state = new GroupState(ports, options);
+  constructor(ports: GroupStatePorts) {
+    this.state = new GroupState(ports);
   }
 
   replay(offset: Offset, producerId: number, record: GroupRecord, timestampMs: number): void {

@@ -1,24 +1,19 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LimitUsage } from '../../../common/metrics/limits.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import type { Logger } from '../../../common/platform/logging/logger.ts';
-import type { MemberGrace } from '../../../common/platform/member-grace.ts';
-import type { Random } from '../../../common/platform/random.ts';
 import { abridged } from '../../../common/text/wording.ts';
-import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
+import type { Change, TopicImage } from '../../metadata/image/image.ts';
 import type { Decision } from '../runtime/decision.ts';
-import type { ShardPorts } from '../runtime/shard.ts';
 import type { ShardBackground } from '../runtime/shard-background.ts';
-import type { ShardTimers } from '../runtime/shard-timers.ts';
 import { RAISE_STATE_LIMIT } from '../runtime/state-limits.ts';
 import { LATEST, type Offset, type SnapshotRegistry, TimelineMap } from '../runtime/timeline.ts';
 import { ClassicAsGroup } from './classic/classic-as-group.ts';
 import { ClassicGroups } from './classic/classic-groups.ts';
 import { resume } from './classic/rebalance.ts';
-import type { GroupCoordinatorConfig } from './config.ts';
 import type { ConsumerGroup } from './consumer/consumer-group.ts';
 import type { Group, GroupType } from './group.ts';
 import type { GroupCounts } from './group-counts.ts';
+import { GroupPorts } from './group-ports.ts';
 import type { GroupMetadataValue, GroupRecord } from './group-records.ts';
 import { groupHash, topicHash } from './metadata-hash.ts';
 import type { HeartbeatPace } from './modern/heartbeat-pace.ts';
@@ -36,33 +31,19 @@ export type SavedGroup = SavedClassicGroup | ConsumerGroup | ShareGroup | Stream
 
 export type GroupWrite<T> = Decision<GroupRecord, T>;
 
-export interface GroupStateOptions {
-  readonly config: GroupCoordinatorConfig;
-  readonly random: Random;
-  readonly pace: HeartbeatPace;
-  readonly grace?: MemberGrace | undefined;
-  readonly counts: GroupCounts;
-  readonly expiryClock: Pick<Clock, 'now'>;
-  /** The usage of all of this broker's partitions. */
-  readonly usage: (kind: 'groups' | 'offsets') => LimitUsage;
-}
+export type GroupStatePorts = GroupPorts &
+  Pick<GroupState, 'registry' | 'background' | 'expiryClock' | 'pace' | 'counts' | 'usage'>;
 
 /** The state of a __consumer_offsets partition: the persisted groups and offsets, and the in-memory classic groups. */
-export class GroupState {
+export class GroupState extends GroupPorts {
   readonly registry: SnapshotRegistry;
-  readonly timers: ShardTimers<GroupRecord>;
   readonly background: ShardBackground<GroupRecord>;
-  readonly image: () => MetadataImage;
-  readonly clock: Clock;
   /** The clock used to decide whether offsets and groups have expired. */
   readonly expiryClock: Pick<Clock, 'now'>;
-  readonly logger: Logger;
-  readonly config: GroupCoordinatorConfig;
-  readonly random: Random;
   readonly pace: HeartbeatPace;
   readonly counts: GroupCounts;
-  readonly grace: MemberGrace | undefined;
-  readonly usage: GroupStateOptions['usage'];
+  /** The usage of all of this broker's partitions. */
+  readonly usage: (kind: 'groups' | 'offsets') => LimitUsage;
   readonly groups: TimelineMap<string, SavedGroup>;
   readonly offsets: OffsetStore;
   readonly classic: ClassicGroups;
@@ -76,34 +57,18 @@ export class GroupState {
   /** The metadata offset of the most recent topic creation. */
   newTopicsOffset = -1;
 
-  constructor(
-    ports: ShardPorts<GroupRecord>,
-    { config, random, pace, grace, counts, expiryClock, usage }: GroupStateOptions,
-  ) {
-    const { registry, timers, background, image, clock, logger } = ports;
+  constructor(ports: GroupStatePorts) {
+    super(ports);
+    const { registry } = ports;
     this.registry = registry;
-    this.usage = usage;
-    this.timers = timers;
-    this.background = background;
-    this.image = image;
-    this.clock = clock;
-    this.expiryClock = expiryClock;
-    this.logger = logger;
-    this.config = config;
-    this.random = random;
-    this.pace = pace;
-    this.grace = grace;
-    this.counts = counts;
+    this.usage = ports.usage;
+    this.background = ports.background;
+    this.expiryClock = ports.expiryClock;
+    this.pace = ports.pace;
+    this.counts = ports.counts;
     this.groups = new TimelineMap(registry);
     this.offsets = new OffsetStore(registry);
-    this.classic = new ClassicGroups({
-      image,
-      timers,
-      grace,
-      clock,
-      logger,
-      random,
-      config,
+    this.classic = new ClassicGroups(ports, {
       saved: (groupId) => {
         const saved = this.groups.get(groupId);
         return saved?.type === 'classic' ? saved.metadata : undefined;

@@ -1,12 +1,6 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import type { Clock } from '../../../../common/platform/clock.ts';
-import type { Logger } from '../../../../common/platform/logging/logger.ts';
-import type { MemberGrace } from '../../../../common/platform/member-grace.ts';
-import type { Random } from '../../../../common/platform/random.ts';
-import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { Decision } from '../../runtime/decision.ts';
-import type { ShardTimers } from '../../runtime/shard-timers.ts';
-import type { GroupCoordinatorConfig } from '../config.ts';
+import { GroupPorts } from '../group-ports.ts';
 import type { GroupMetadataValue, GroupRecord } from '../group-records.ts';
 import type { ClassicGroup } from './group.ts';
 import { groupFromRecord, newClassicGroup } from './group-record.ts';
@@ -14,13 +8,6 @@ import { groupFromRecord, newClassicGroup } from './group-record.ts';
 export type GroupDecision<T = void> = Decision<GroupRecord, T>;
 
 export interface ClassicGroupsOptions {
-  readonly timers: ShardTimers<GroupRecord>;
-  readonly grace?: MemberGrace | undefined;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly random: Random;
-  readonly config: GroupCoordinatorConfig;
-  readonly image: () => MetadataImage;
   /**
    * Returns the group's persisted metadata. Returns null if the group has only committed offsets, and undefined if
    * there is no such classic group.
@@ -31,14 +18,7 @@ export interface ClassicGroupsOptions {
 }
 
 /** The in-memory classic groups of one __consumer_offsets partition. */
-export class ClassicGroups {
-  readonly grace: MemberGrace | undefined;
-  readonly timers: ShardTimers<GroupRecord>;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly random: Random;
-  readonly config: GroupCoordinatorConfig;
-  readonly image: () => MetadataImage;
+export class ClassicGroups extends GroupPorts {
   /**
    * Member epochs from before a downgrade to classic, keyed by group ID and member ID. Until the next generation
    * starts, members can use them to commit offsets and revoke partitions.
@@ -48,14 +28,8 @@ export class ClassicGroups {
   readonly #onRestored: ClassicGroupsOptions['onRestored'];
   readonly #live = new Map<string, ClassicGroup>();
 
-  constructor(options: ClassicGroupsOptions) {
-    this.timers = options.timers;
-    this.grace = options.grace;
-    this.clock = options.clock;
-    this.logger = options.logger;
-    this.random = options.random;
-    this.config = options.config;
-    this.image = options.image;
+  constructor(ports: GroupPorts, options: ClassicGroupsOptions) {
+    super(ports);
     this.saved = options.saved;
     this.#onRestored = options.onRestored;
   }
