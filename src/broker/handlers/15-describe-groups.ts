@@ -3,7 +3,7 @@
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { toKafkaError } from '../../../protocol/errors.ts';
 import { DESCRIBE_GROUPS } from '../../../protocol/schema/15-describe-groups.ts';
-import type { DescribedGroup } from '../coordinator/group/requests.ts';
+import type { DescribedGroup } from '../coordinator/group/describe-groups.ts';
 import { mayDoToGroup } from './access/access.ts';
 import { groupOperations } from './access/authorized-operations.ts';
 import type { BrokerContext } from './context.ts';

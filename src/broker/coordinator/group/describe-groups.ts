@@ -1,10 +1,9 @@
 /** Lists and describes groups, based on committed state. */
 import type { Offset } from '../runtime/timeline.ts';
-import type { ClassicGroup } from './classic/group.ts';
 import { EMPTY_ASSIGNMENT } from './classic/member.ts';
 import { STATE_NAMES } from './classic/states.ts';
 import type { GroupState } from './group-state.ts';
-import type { DescribedGroup, ListedGroup } from './requests.ts';
+import type { ListedGroup } from './requests.ts';
 
 export interface GroupFilter {
   readonly states: readonly string[];
@@ -40,15 +39,14 @@ function passes(filter: ReadonlySet<string>, value: string): boolean {
   return filter.size === 0 || filter.has(value.toLowerCase());
 }
 
-/** @throws GROUP_ID_NOT_FOUND unless the ID belongs to a classic group */
-export function describeGroup(state: GroupState, groupId: string, committed: Offset): DescribedGroup {
-  const group = state.groups.get(groupId, committed);
-  if (group?.type === 'classic') return describedGroup(state.classic.peek(groupId, group.metadata));
-  throw state.notFound(groupId, 'classic', committed);
-}
+export type DescribedGroup = ReturnType<typeof describeGroup>;
 
-/** Member metadata and assignments are included only if the group is stable. */
-function describedGroup(group: ClassicGroup): DescribedGroup {
+/**
+ * Member metadata and assignments are included only if the group is stable.
+ * @throws GROUP_ID_NOT_FOUND unless the ID belongs to a classic group
+ */
+export function describeGroup(state: GroupState, groupId: string, committed: Offset) {
+  const group = state.classic.peek(groupId, state.existing('classic', groupId, committed).metadata);
   const isStable = group.isIn('STABLE');
   const protocolName = isStable ? (group.protocolName ?? '') : '';
   return {

@@ -36,7 +36,7 @@ import { removeLeavers } from './consumer/leave.ts';
 import type { Heartbeat, HeartbeatClient, HeartbeatResult } from './consumer/request.ts';
 import { validatePattern } from './consumer/topic-patterns.ts';
 import { deleteGroup } from './delete-groups.ts';
-import { describeGroup, type GroupFilter, listGroups } from './describe-groups.ts';
+import { type DescribedGroup, describeGroup, type GroupFilter, listGroups } from './describe-groups.ts';
 import { GroupCounts } from './group-counts.ts';
 import { type GroupPositions, groupPositions } from './group-positions.ts';
 import { type GroupRecord, groupRecordSerde } from './group-records.ts';
@@ -50,7 +50,6 @@ import { renewPolledOffsets } from './offsets/renew-offsets.ts';
 import { rewindOffsets, rewound } from './offsets/rewind-offsets.ts';
 import type {
   CommitRequest,
-  DescribedGroup,
   FetchedOffset,
   GroupReader,
   HeartbeatRequest,
@@ -200,7 +199,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
       'SyncGroup',
       groupId,
       (state, reply) => {
-        const group = state.consumerGroup(groupId);
+        const group = state.find('consumer', groupId);
         return group === undefined
           ? syncGroup(state.classic, request, reply)
           : syncConsumerGroup(state, group, request, reply);
@@ -214,7 +213,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
     requireId(request.groupId);
     try {
       await this.#write(request.groupId, 'heartbeat', (state) => {
-        const group = state.consumerGroup(request.groupId);
+        const group = state.find('consumer', request.groupId);
         return group === undefined
           ? heartbeat(state.classic, request)
           : heartbeatToConsumerGroup(state, group, request);
@@ -230,7 +229,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
   async leave(groupId: string, leavers: readonly LeavingMember[]): Promise<ErrorName[]> {
     requireId(groupId);
     return this.#write(groupId, 'leave-group', (state) => {
-      const group = state.consumerGroup(groupId);
+      const group = state.find('consumer', groupId);
       return group === undefined ? leaveGroup(state.classic, groupId, leavers) : removeLeavers(state, group, leavers);
     });
   }
@@ -365,7 +364,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
 
   async delete(groupId: string): Promise<void> {
     const hasShareState = await this.#write(groupId, 'delete-group', (state) =>
-      state.shareGroup(groupId) === undefined
+      state.find('share', groupId) === undefined
         ? { ...deleteGroup(state, groupId), response: false }
         : { records: [], response: true },
     );

@@ -29,6 +29,8 @@ interface SavedClassicGroup {
 
 export type SavedGroup = SavedClassicGroup | ConsumerGroup | ShareGroup | StreamsGroup;
 
+export type SavedAs<T extends GroupType> = Extract<SavedGroup, { readonly type: T }>;
+
 export type GroupWrite<T> = Decision<GroupRecord, T>;
 
 export type GroupStatePorts = GroupPorts &
@@ -69,10 +71,7 @@ export class GroupState extends GroupPorts {
     this.groups = new TimelineMap(registry);
     this.offsets = new OffsetStore(registry);
     this.classic = new ClassicGroups(ports, {
-      saved: (groupId) => {
-        const saved = this.groups.get(groupId);
-        return saved?.type === 'classic' ? saved.metadata : undefined;
-      },
+      saved: (groupId) => this.find('classic', groupId)?.metadata,
       onRestored: (group) => resume(this.classic, group),
     });
   }
@@ -84,19 +83,17 @@ export class GroupState extends GroupPorts {
     return new ClassicAsGroup(this.classic, this.classic.peek(groupId, stored.metadata));
   }
 
-  consumerGroup(groupId: string, at: Offset = LATEST): ConsumerGroup | undefined {
+  /** The group, if it has this type. */
+  find<T extends GroupType>(type: T, groupId: string, at: Offset = LATEST): SavedAs<T> | undefined {
     const stored = this.groups.get(groupId, at);
-    return stored?.type === 'consumer' ? stored : undefined;
+    return hasType(stored, type) ? stored : undefined;
   }
 
-  shareGroup(groupId: string, at: Offset = LATEST): ShareGroup | undefined {
-    const stored = this.groups.get(groupId, at);
-    return stored?.type === 'share' ? stored : undefined;
-  }
-
-  streamsGroup(groupId: string, at: Offset = LATEST): StreamsGroup | undefined {
-    const stored = this.groups.get(groupId, at);
-    return stored?.type === 'streams' ? stored : undefined;
+  /** @throws GROUP_ID_NOT_FOUND unless the ID belongs to a group of this type */
+  existing<T extends GroupType>(type: T, groupId: string, at: Offset = LATEST): SavedAs<T> {
+    const group = this.find(type, groupId, at);
+    if (group === undefined) throw this.notFound(groupId, type, at);
+    return group;
   }
 
   /** @throws GROUP_MAX_SIZE_REACHED if the group is new, and the broker already has too many */
@@ -141,4 +138,8 @@ export class GroupState extends GroupPorts {
       if (before === null) this.newTopicsOffset = this.image().offset;
     }
   }
+}
+
+function hasType<T extends GroupType>(group: SavedGroup | undefined, type: T): group is SavedAs<T> {
+  return group?.type === type;
 }

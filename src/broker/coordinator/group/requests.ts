@@ -157,19 +157,3 @@ export interface ListedGroup {
   readonly groupState: string;
   readonly groupType: string;
 }
-
-export interface DescribedGroup {
-  readonly groupId: string;
-  readonly groupState: string;
-  readonly protocolType: string;
-  readonly protocolName: string;
-  readonly members: readonly {
-    readonly memberId: string;
-    readonly groupInstanceId: string | null;
-    readonly clientId: string;
-    readonly clientHost: string;
-    /** `metadata` and `assignment` are empty unless the group is stable. */
-    readonly metadata: Buffer;
-    readonly assignment: Buffer;
-  }[];
-}

@@ -11,8 +11,7 @@ const MemberType = { CLASSIC: 0, CONSUMER: 1 } as const;
 
 /** @throws GROUP_ID_NOT_FOUND unless the ID belongs to a consumer group */
 export function describeConsumerGroup(state: GroupState, groupId: string, committed: Offset) {
-  const group = state.consumerGroup(groupId, committed);
-  if (group === undefined) throw state.notFound(groupId, 'consumer', committed);
+  const group = state.existing('consumer', groupId, committed);
   const { epoch, assignmentEpoch } = group.epochs(committed);
   const members = [...group.members.values(committed)];
   const image = state.image();

@@ -21,7 +21,7 @@ export function downgradeSoon(state: GroupState, groupId: string): void {
 }
 
 function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
-  const group = state.consumerGroup(groupId);
+  const group = state.find('consumer', groupId);
   const { consumerMigrationPolicy: policy, groupMaxSize } = state.config;
   if (group === undefined || group.isEmpty() || (policy !== 'bidirectional' && policy !== 'downgrade')) return NOTHING;
 

@@ -14,8 +14,7 @@ import { metadataHashOf } from './subscriptions.ts';
 /** @throws GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
 export function leaveGroup(state: GroupState, request: Heartbeat): GroupWrite<HeartbeatResult> {
   const { groupId, memberId, memberEpoch } = request;
-  const group = state.consumerGroup(groupId);
-  if (group === undefined) throw state.notFound(groupId, 'consumer');
+  const group = state.existing('consumer', groupId);
   const member = knownMember(group, request);
   const records =
     memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH

@@ -5,7 +5,7 @@ import type { Subscription } from './consumer-records.ts';
 import { removeMembers } from './leave.ts';
 
 export const consumerSessions = new Sessions<ConsumerMember, ConsumerGroup>({
-  find: (state, groupId) => state.consumerGroup(groupId),
+  find: (state, groupId) => state.find('consumer', groupId),
   timeoutMs: ({ config }, groupId, { classicMemberMetadata }) =>
     classicMemberMetadata?.sessionTimeoutMs ?? config.groupNumber(groupId, 'consumer.session.timeout.ms'),
   remove: removeMembers,

@@ -132,7 +132,7 @@ function isRefreshDue(
 }
 
 function resolvedRecords(state: GroupState, groupId: string, found: Map<string, ResolvedPattern>): ModernRecord[] {
-  const group = state.consumerGroup(groupId);
+  const group = state.find('consumer', groupId);
   if (group === undefined) return [];
   const { epoch, metadataHash: oldHash } = group.epochs();
   const { patterns } = group.overview();

@@ -39,8 +39,6 @@ export function consumerAssigning(
 ): TargetAssigner<ConsumerMember, GroupSpec> {
   const { groupId } = next.group;
   return {
-    intervalMs: () => state.config.groupNumber(groupId, 'consumer.assignment.interval.ms'),
-    find: () => state.consumerGroup(groupId),
     plan(members) {
       const spec = specOf(state, next, members);
       return { assignor: ASSIGNORS.get(preferredAssignor(state, members.values()))!, spec, size: sizeOf(spec) };
@@ -79,7 +77,7 @@ function isCheap(state: GroupState, { group, member }: NextGroup<ConsumerMember,
 
 function reassign(state: GroupState, groupId: string): GroupWrite<void> {
   const records: ModernRecord[] = [];
-  const group = state.consumerGroup(groupId);
+  const group = state.find('consumer', groupId);
   const [member] = group?.members.values() ?? [];
   if (group !== undefined && member !== undefined) {
     const next = { group, member, replacedId: null };

@@ -4,9 +4,9 @@
  */
 import { type Job, runToEnd } from '../../../../common/platform/workers/executor.ts';
 import type { Assignment, GroupAssignment } from '../assignors/assignor.ts';
-import type { GroupState } from '../group-state.ts';
+import type { GroupState, SavedAs } from '../group-state.ts';
 import type { ModernGroup } from './modern-group.ts';
-import type { ModernRecord } from './modern-records.ts';
+import type { ModernGroupType, ModernRecord } from './modern-records.ts';
 import type { ModernMember } from './roster.ts';
 
 /**
@@ -31,10 +31,6 @@ export interface NextGroup<M extends ModernMember, G extends ModernGroup<M> = Mo
 
 /** How a group type computes its target assignment. */
 export interface TargetAssigner<M extends ModernMember, Spec> {
-  /** The minimum time between assignments, so that a burst of joins triggers a single computation. */
-  intervalMs(): number;
-  /** Looks up the current group when a background computation completes. */
-  find(): ModernGroup<M> | undefined;
   /**
    * Prepares the assignor and its input. The returned `size` is the number of members plus the number of partitions.
    */
@@ -67,15 +63,17 @@ export function updatedTarget<M extends ModernMember, Spec>(
   records: ModernRecord[],
 ): Target {
   const { group, member, replacedId } = next;
+  const { groupId, type } = group;
   const { assignmentEpoch, assignedAtMs } = group.epochs();
   const last = { epoch: assignmentEpoch, assignment: group.target(replacedId ?? member.memberId) };
-  const key = `assignment-${group.groupId}`;
+  const key = `assignment-${groupId}`;
   if (assignmentEpoch >= epoch) return last;
 
   const isUrgent = assigning.isUrgent?.() ?? false;
   if (state.background.isRunning(key) && !isUrgent) return last;
 
-  const intervalMs = assignedAtMs === 0 ? 0 : assigning.intervalMs();
+  // A minimum time between assignments lets a burst of joins trigger a single computation.
+  const intervalMs = assignedAtMs === 0 ? 0 : state.config.groupNumber(groupId, `${type}.assignment.interval.ms`);
   // Use the absolute value, because the stored time can be in the future if the clock has jumped back or if the
   // previous coordinator's clock was ahead.
   if (Math.abs(state.clock.now() - assignedAtMs) < intervalMs) return { ...last, isDelayed: true };
@@ -92,7 +90,7 @@ export function updatedTarget<M extends ModernMember, Spec>(
   }
 
   state.background.run(key, assignor, spec, (result) => {
-    const current = assigning.find();
+    const current = state.find(type, groupId);
     if (current !== undefined && current.epochs().epoch > epoch) assigning.onOutdated?.();
     const isUsable = current !== undefined && fits(current, epoch, result);
     return {
@@ -107,7 +105,7 @@ export function updatedTarget<M extends ModernMember, Spec>(
  * Whether an assignment computed in the background is still valid. It is invalid if the epoch bump was reverted, or if
  * a static member rejoined with a new ID, since that member's old target could overlap the new targets.
  */
-function fits<M extends ModernMember>(group: ModernGroup<M>, epoch: number, result: GroupAssignment): boolean {
+function fits(group: SavedAs<ModernGroupType>, epoch: number, result: GroupAssignment): boolean {
   const { epoch: latest, assignmentEpoch } = group.epochs();
   if (latest < epoch || assignmentEpoch >= epoch) return false;
   // If members joined during the computation, the group epoch has advanced and they have no target assignment yet. The
@@ -120,9 +118,9 @@ function fits<M extends ModernMember>(group: ModernGroup<M>, epoch: number, resu
 }
 
 /** The records for the target assignments that changed. */
-function targetRecords<M extends ModernMember>(
+function targetRecords(
   { clock }: GroupState,
-  { groupId, targets, records: make }: ModernGroup<M>,
+  { groupId, targets, records: make }: Pick<ModernGroup<ModernMember>, 'groupId' | 'targets' | 'records'>,
   epoch: number,
   result: GroupAssignment,
   members: { has(memberId: string): boolean },

@@ -24,7 +24,6 @@ import {
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { Sessions } from '../modern/sessions.ts';
 import { type NextGroup, nextMembers, type Target, type TargetAssigner, updatedTarget } from '../modern/targets.ts';
-import { existingOrNewShareGroup, existingShareGroup } from './find-group.ts';
 import { type ShareGroup, type ShareMember, topicNamesOf } from './share-group.ts';
 import {
   assignmentRecord,
@@ -35,7 +34,7 @@ import {
   toOwned,
   toTopicPartitions,
 } from './share-group-records.ts';
-import { lacksState } from './state-changes.ts';
+import { existingOrNewShareGroup, lacksState } from './state-changes.ts';
 
 export type ShareHeartbeat = Decoded<typeof shareGroupHeartbeatRequest>;
 export type ShareClient = Pick<HeartbeatClient, 'clientId' | 'clientHost'>;
@@ -47,7 +46,7 @@ export interface HeartbeatOutcome {
 }
 
 export const shareSessions = new Sessions<ShareMember, ShareGroup>({
-  find: (state, groupId) => state.shareGroup(groupId),
+  find: (state, groupId) => state.find('share', groupId),
   timeoutMs: ({ config }, groupId) => config.groupNumber(groupId, 'share.session.timeout.ms'),
   remove: removeMembers,
 });
@@ -83,7 +82,7 @@ export function shareHeartbeat(
   const group =
     memberEpoch === JOIN_GROUP_MEMBER_EPOCH
       ? existingOrNewShareGroup(state, groupId)
-      : existingShareGroup(state, groupId);
+      : state.existing('share', groupId);
   if (memberEpoch === LEAVE_GROUP_MEMBER_EPOCH) {
     const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null };
     return {
@@ -192,10 +191,7 @@ function removeMembers(state: GroupState, group: ShareGroup, members: readonly S
 }
 
 function shareAssigning(state: GroupState, group: ShareGroup): TargetAssigner<ShareMember, ShareGroupSpec> {
-  const { groupId } = group;
   return {
-    intervalMs: () => state.config.groupNumber(groupId, 'share.assignment.interval.ms'),
-    find: () => state.shareGroup(groupId),
     plan(members) {
       const spec = specOf(state.image(), group, members);
       let size = members.size;

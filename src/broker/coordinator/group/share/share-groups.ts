@@ -11,7 +11,6 @@ import type { HeartbeatResult } from '../consumer/request.ts';
 import { deleteGroup } from '../delete-groups.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { withTopicNames } from '../modern/topic-names.ts';
-import { existingShareGroup } from './find-group.ts';
 import { checkShareHeartbeat, type ShareClient, type ShareHeartbeat, shareHeartbeat } from './heartbeat.ts';
 import {
   beginAlteration,
@@ -76,7 +75,7 @@ export class ShareGroups {
     return this.#options.read(
       groupId,
       (state, committed) =>
-        state.shareGroup(groupId, committed)?.statePartitions.get(committed).initialized ?? new Map(),
+        state.find('share', groupId, committed)?.statePartitions.get(committed).initialized ?? new Map(),
     );
   }
 
@@ -219,7 +218,7 @@ type DescribedShareGroup = ReturnType<typeof describeShareGroup>;
  * @throws GROUP_ID_NOT_FOUND unless the ID belongs to a share group
  */
 function describeShareGroup(state: GroupState, groupId: string, committed: Offset) {
-  const group = existingShareGroup(state, groupId, committed);
+  const group = state.existing('share', groupId, committed);
   const { epoch, assignmentEpoch } = group.epochs(committed);
   const members = Array.from(group.members.values(committed), ({ memberId, subscription, current }) => {
     const assigned = new Map(Array.from(current.assigned, ([topicId, epochs]) => [topicId, [...epochs.keys()]]));

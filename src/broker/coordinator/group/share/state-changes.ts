@@ -6,8 +6,7 @@ import { UNINITIALIZED } from '../../share/persister.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
-import { existingOrNewShareGroup, existingShareGroup } from './find-group.ts';
-import { type ShareGroup, topicNamesOf } from './share-group.ts';
+import { ShareGroup, topicNamesOf } from './share-group.ts';
 import { epochRecord } from './share-group-records.ts';
 import {
   difference,
@@ -52,7 +51,7 @@ export function lacksState(state: GroupState, group: ShareGroup, topicNames: rea
 
 /** Marks subscribed partitions that have no share state as initializing. */
 export function beginInitialization(state: GroupState, groupId: string): GroupWrite<Initialization> {
-  const group = existingShareGroup(state, groupId);
+  const group = state.existing('share', groupId);
   const before = group.statePartitions.get();
   const { topicsByName } = state.image();
   const topics = [...topicNamesOf(group.members.values())].flatMap((name) => topicsByName.get(name) ?? []);
@@ -109,7 +108,7 @@ export function endInitialization(
 ): GroupWrite<void> {
   if (hasFailed) state.timers.schedule(retryTimer(groupId), RETRY_MS, () => ({ records: [], response: undefined }));
   if (done.size === 0) return { records: [], response: undefined };
-  const group = existingShareGroup(state, groupId);
+  const group = state.existing('share', groupId);
   return { records: changed(state, group, endInitializing(group.statePartitions.get(), done)), response: undefined };
 }
 
@@ -123,7 +122,7 @@ export function beginDeletion(
   groupId: string,
   topicIds: readonly string[] | null,
 ): GroupWrite<Set<string>> {
-  const group = existingShareGroup(state, groupId);
+  const group = state.existing('share', groupId);
   checkEmpty(group);
   const before = group.statePartitions.get();
   const known = topicsWithState(before);
@@ -132,7 +131,7 @@ export function beginDeletion(
 }
 
 export function endDeletion(state: GroupState, groupId: string, done: ReadonlySet<string>): GroupWrite<void> {
-  const group = existingShareGroup(state, groupId);
+  const group = state.existing('share', groupId);
   const records = done.size === 0 ? [] : changed(state, group, endDeleting(group.statePartitions.get(), done));
   return { records, response: undefined };
 }
@@ -145,6 +144,14 @@ export function forgetDeletedTopics(state: GroupState): ModernRecord[] {
     const partitions = group.statePartitions.get();
     return [...topicsWithState(partitions)].every((id) => topicsById.has(id)) ? [] : changed(state, group, partitions);
   });
+}
+
+/**
+ * Returns the share group, or a new one that is registered once its first record is written.
+ * @throws GROUP_ID_NOT_FOUND if a group of another type has this ID, even if that group is empty
+ */
+export function existingOrNewShareGroup(state: GroupState, groupId: string): ShareGroup {
+  return state.groups.has(groupId) ? state.existing('share', groupId) : new ShareGroup(groupId, state.registry);
 }
 
 function changed(state: GroupState, { groupId }: ShareGroup, partitions: StatePartitions): ModernRecord[] {

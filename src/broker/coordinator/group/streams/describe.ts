@@ -12,8 +12,7 @@ export type DescribedStreamsGroup = ReturnType<typeof describeStreamsGroup>;
 
 /** @throws GROUP_ID_NOT_FOUND unless the ID belongs to a streams group */
 export function describeStreamsGroup(state: GroupState, groupId: string, committed: Offset) {
-  const group = state.streamsGroup(groupId, committed);
-  if (group === undefined) throw state.notFound(groupId, 'streams', committed);
+  const group = state.existing('streams', groupId, committed);
   const { epoch, assignmentEpoch } = group.epochs(committed);
   const topology = group.topology(committed);
   return {

@@ -186,7 +186,7 @@ function endpointsFor(
   if (isMoved || (hasNewTasks && userEndpoint !== null)) group.endpointsEpoch++;
   // Report epoch 0 for a group that this heartbeat creates. Replaying the heartbeat's records builds a new group
   // object, whose endpoints epoch starts at 0.
-  const endpointInformationEpoch = state.streamsGroup(group.groupId) === group ? group.endpointsEpoch : 0;
+  const endpointInformationEpoch = state.find('streams', group.groupId) === group ? group.endpointsEpoch : 0;
   if (group.endpointsEpoch === knownEpoch) return { endpointInformationEpoch };
   const members = nextMembers({ group, member, replacedId: sender.replaced?.memberId ?? null }).values();
   return { endpointInformationEpoch, partitionsByUserEndpoint: endpoints.of(members) };

@@ -9,7 +9,7 @@ import type { StreamsGroup, StreamsMember } from './streams-group.ts';
 import { metadataRecord } from './streams-records.ts';
 
 export const streamsSessions = new Sessions<StreamsMember, StreamsGroup>({
-  find: (state, groupId) => state.streamsGroup(groupId),
+  find: (state, groupId) => state.find('streams', groupId),
   timeoutMs: ({ config }, groupId) => config.groupNumber(groupId, 'streams.session.timeout.ms'),
   remove: (_state, group, members) => removeMembers(group, members),
 });
@@ -17,8 +17,7 @@ export const streamsSessions = new Sessions<StreamsMember, StreamsGroup>({
 /** @throws GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
 export function leaveGroup(state: GroupState, request: StreamsHeartbeat): GroupWrite<StreamsOutcome> {
   const { groupId, memberId, memberEpoch } = request;
-  const group = state.streamsGroup(groupId);
-  if (group === undefined) throw state.notFound(groupId, 'streams');
+  const group = state.existing('streams', groupId);
   const member = knownMember(group, request);
   if (request.shutdownApplication) group.shutdownRequestedBy ??= memberId;
   const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, status: [] };

@@ -82,8 +82,6 @@ function assigning(
 ): TargetAssigner<StreamsMember, StreamsGroupSpec> {
   const { groupId } = group;
   return {
-    intervalMs: () => state.config.groupNumber(groupId, 'streams.assignment.interval.ms'),
-    find: () => state.streamsGroup(groupId),
     plan(members) {
       const numStandbyReplicas = state.config.groupNumber(groupId, 'streams.num.standby.replicas');
       const subtopologies = Array.from(topology.subtopologies, ([id, { numTasks, stateChangelogTopics }]) => ({
