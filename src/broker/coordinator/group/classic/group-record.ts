@@ -32,21 +32,6 @@ export function groupRecord(group: ClassicGroup, assignments: ReadonlyMap<string
   };
 }
 
-export function emptyGroupRecord(groupId: string, createdMs: number): GroupMetadataRecord {
-  return {
-    kind: 'groupMetadata',
-    key: { group: groupId },
-    value: {
-      protocolType: '',
-      generation: 0,
-      protocol: null,
-      leader: null,
-      currentStateTimestamp: createdMs,
-      members: [],
-    },
-  };
-}
-
 export function newClassicGroup(groupId: string, createdMs: number): ClassicGroup {
   return new ClassicGroup({
     groupId,

@@ -6,7 +6,7 @@ import { NOTHING } from '../../runtime/decision.ts';
 import { toCoordinatorError } from '../../runtime/errors.ts';
 import { type ClassicGroups, type GroupDecision, sessionTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
-import { emptyGroupRecord, groupRecord } from './group-record.ts';
+import { groupRecord } from './group-record.ts';
 import { ClassicMember, type Join } from './member.ts';
 import {
   completeJoinIfAllJoined,
@@ -33,11 +33,11 @@ export function joinGroup(groups: ClassicGroups, join: Join): GroupDecision {
     return joinExistingGroup(groups, group, join);
   }
 
-  const createdMs = groups.clock.now();
   const created = groups.create(groupId);
+  const emptyRecord = groupRecord(created, new Map());
   joinExistingGroup(groups, created, join);
   return {
-    records: [emptyGroupRecord(groupId, createdMs)],
+    records: [emptyRecord],
     response: undefined,
     onCompleted: (error) => {
       if (error !== null) reject(join, toCoordinatorError(error), NO_MEMBER_ID);

@@ -1,33 +1,17 @@
 /** Creates consumer group records, like Kafka's `GroupCoordinatorRecordHelpers`. */
-import type { Assignment } from '../assignors/assignor.ts';
-import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assignment.ts';
-import type { GroupEpochs } from '../modern/modern-group.ts';
-import { commonRecords, type ModernRecord, type ValueOf } from '../modern/modern-records.ts';
+import { type CurrentAssignment, fromStored, type OwnedPartitions } from '../modern/current-assignment.ts';
+import { type ModernRecord, partitionRecords, type ValueOf } from '../modern/modern-records.ts';
 
 /** A member's identity and subscription. */
 export type Subscription = ValueOf<'ConsumerGroupMemberMetadata'>;
 /** The topics that match a regular expression. */
 export type ResolvedPattern = ValueOf<'ConsumerGroupRegularExpression'>;
 
-type StoredPartitions = ValueOf<'ConsumerGroupCurrentMemberAssignment'>['assignedPartitions'];
-
-export const { assignmentRecord, memberTombstones } = commonRecords('Consumer');
+export const { assignmentRecord, epochRecord, memberTombstones, targetRecord } = partitionRecords('Consumer');
 export const consumerRecords = { subscriptionRecord, targetRecord, currentRecord, assignmentRecord, memberTombstones };
-
-export function epochRecord(
-  groupId: string,
-  { epoch, metadataHash }: Pick<GroupEpochs, 'epoch' | 'metadataHash'>,
-): ModernRecord {
-  return { kind: 'ConsumerGroupMetadata', key: { groupId }, value: { epoch, metadataHash } };
-}
 
 export function subscriptionRecord(groupId: string, memberId: string, value: Subscription): ModernRecord {
   return { kind: 'ConsumerGroupMemberMetadata', key: { groupId, memberId }, value };
-}
-
-export function targetRecord(groupId: string, memberId: string, target: Assignment): ModernRecord {
-  const topicPartitions = Array.from(target, ([topicId, partitions]) => ({ topicId, partitions: [...partitions] }));
-  return { kind: 'ConsumerGroupTargetAssignmentMember', key: { groupId, memberId }, value: { topicPartitions } };
 }
 
 export function currentRecord(groupId: string, memberId: string, current: CurrentAssignment): ModernRecord {
@@ -63,12 +47,17 @@ export function groupTombstones(groupId: string, patterns: Iterable<string>): Mo
 }
 
 export function fromCurrentRecord(value: ValueOf<'ConsumerGroupCurrentMemberAssignment'>): CurrentAssignment {
+  const owned = (stored: typeof value.assignedPartitions) =>
+    fromStored(
+      stored.map((each) => [each.topicId, each]),
+      value.memberEpoch,
+    );
   return {
     epoch: value.memberEpoch,
     previousEpoch: value.previousMemberEpoch,
     state: value.state,
-    assigned: fromStored(value.assignedPartitions, value.memberEpoch),
-    revoking: fromStored(value.partitionsPendingRevocation, value.memberEpoch),
+    assigned: owned(value.assignedPartitions),
+    revoking: owned(value.partitionsPendingRevocation),
   };
 }
 
@@ -78,18 +67,4 @@ function toStored(partitions: OwnedPartitions) {
     partitions: [...epochs.keys()],
     assignmentEpochs: [...epochs.values()],
   }));
-}
-
-/**
- * Converts stored partitions to their in-memory form. Kafka versions before 4.3 did not store the epoch in which each
- * partition was assigned, so it defaults to the member epoch.
- */
-function fromStored(stored: StoredPartitions, memberEpoch: number): OwnedPartitions {
-  const unknown = Math.max(memberEpoch, 0);
-  return new Map(
-    stored.map(({ topicId, partitions, assignmentEpochs }) => [
-      topicId,
-      new Map(partitions.map((partition, i) => [partition, assignmentEpochs?.[i] ?? unknown])),
-    ]),
-  );
 }

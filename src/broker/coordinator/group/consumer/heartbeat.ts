@@ -10,7 +10,7 @@ import type { KafkaError } from '../../../../../protocol/errors.ts';
 import { randomUuid } from '../../../../common/platform/random.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import { areSamePartitions, type CurrentAssignment, isReconciled } from '../modern/current-assignment.ts';
+import { areSamePartitions, isReconciled, toTopicPartitions } from '../modern/current-assignment.ts';
 import { checkMissingTopics, checkSize, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { ConsumerGroup } from './consumer-group.ts';
@@ -80,7 +80,7 @@ function continueMembership(
       memberId,
       memberEpoch: current.epoch,
       heartbeatIntervalMs: state.pace.next(isStable ? 'stable' : 'reconciling', maxIntervalMs, hasChanged),
-      assignment: isAssignmentSent ? toResponse(current) : null,
+      assignment: isAssignmentSent ? { topicPartitions: toTopicPartitions(current.assigned) } : null,
     },
   };
 }
@@ -96,10 +96,4 @@ function groupFor(
   if (!isJoining || (group !== undefined && group.type !== 'classic')) throw state.notFound(groupId, 'consumer');
   if (group?.isEmpty() === false) return { ...upgraded(state, groupId), isUpgrade: true };
   return { group: new ConsumerGroup(groupId, state.registry), records: group?.tombstones() ?? [] };
-}
-
-function toResponse({ assigned }: CurrentAssignment): HeartbeatResult['assignment'] {
-  return {
-    topicPartitions: Array.from(assigned, ([topicId, epochs]) => ({ topicId, partitions: [...epochs.keys()] })),
-  };
 }

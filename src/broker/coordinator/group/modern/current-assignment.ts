@@ -61,6 +61,27 @@ export function partitionsOf(owned: OwnedPartitions): Assignment {
   return new Map(Array.from(owned, ([topicId, epochs]) => [topicId, [...epochs.keys()]]));
 }
 
+export function toTopicPartitions(owned: OwnedPartitions): { topicId: string; partitions: number[] }[] {
+  return Array.from(owned, ([topicId, epochs]) => ({ topicId, partitions: [...epochs.keys()] }));
+}
+
+/**
+ * Converts stored partitions or tasks to their in-memory form. Kafka did not store the epoch in which each was assigned
+ * before version 4.3 (4.2 for tasks), so it defaults to the member epoch.
+ */
+export function fromStored(
+  stored: readonly [id: string, { partitions: number[]; assignmentEpochs: number[] | null }][],
+  memberEpoch: number,
+): OwnedPartitions {
+  const unknown = Math.max(memberEpoch, 0);
+  return new Map(
+    stored.map(([id, { partitions, assignmentEpochs }]) => [
+      id,
+      new Map(partitions.map((partition, i) => [partition, assignmentEpochs?.[i] ?? unknown])),
+    ]),
+  );
+}
+
 /** Whether the member has reached its target assignment for `targetEpoch`. */
 export function isReconciled({ state, epoch }: CurrentAssignment, targetEpoch: number): boolean {
   return state === MemberState.STABLE && epoch === targetEpoch;

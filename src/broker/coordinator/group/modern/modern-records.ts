@@ -2,6 +2,7 @@
  * The record types for groups with server-side assignment, keyed by the names that Kafka uses for them. Every record
  * key starts with the group ID, and every record type is at version 0.
  */
+
 import * as consumerGroup from '../../../../../protocol/schema/records/consumer-group.ts';
 import * as shareGroup from '../../../../../protocol/schema/records/share-group.ts';
 import * as streamsGroup from '../../../../../protocol/schema/records/streams-group.ts';
@@ -9,6 +10,7 @@ import type { Decoded, Message } from '../../../../../protocol/schema/table.ts';
 import { keptCopy } from '../../../../common/collections/kept-copy.ts';
 import { schemasByName } from '../../../../common/records/schemas-by-name.ts';
 import { bodyOf, withPrefix } from '../../runtime/record-bytes.ts';
+import type { Assignment } from '../assignors/assignor.ts';
 
 const messages = schemasByName({ ...consumerGroup, ...shareGroup, ...streamsGroup });
 
@@ -54,6 +56,20 @@ export function commonRecords(type: 'Consumer' | 'Share' | 'Streams') {
         { kind: `${type}GroupTargetAssignmentMember`, key, value: null },
         { kind: `${type}GroupMemberMetadata`, key, value: null },
       ];
+    },
+  };
+}
+
+/** Also creates the records that consumer groups and share groups have in common. */
+export function partitionRecords(type: 'Consumer' | 'Share') {
+  return {
+    ...commonRecords(type),
+    epochRecord(groupId: string, { epoch, metadataHash }: { epoch: number; metadataHash: bigint }): ModernRecord {
+      return { kind: `${type}GroupMetadata`, key: { groupId }, value: { epoch, metadataHash } };
+    },
+    targetRecord(groupId: string, memberId: string, target: Assignment): ModernRecord {
+      const topicPartitions = Array.from(target, ([topicId, partitions]) => ({ topicId, partitions: [...partitions] }));
+      return { kind: `${type}GroupTargetAssignmentMember`, key: { groupId, memberId }, value: { topicPartitions } };
     },
   };
 }

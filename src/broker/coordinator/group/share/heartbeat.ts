@@ -11,7 +11,7 @@ import type { Assignment, MemberSpec } from '../assignors/assignor.ts';
 import { type ShareGroupSpec, simpleAssignor } from '../assignors/simple.ts';
 import type { HeartbeatClient, HeartbeatResult } from '../consumer/request.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import { areSamePartitions, type CurrentAssignment } from '../modern/current-assignment.ts';
+import { areSamePartitions, type CurrentAssignment, toTopicPartitions } from '../modern/current-assignment.ts';
 import {
   checkMissingTopics,
   checkNotEmpty,
@@ -32,7 +32,6 @@ import {
   memberTombstones,
   subscriptionRecord,
   toOwned,
-  toTopicPartitions,
 } from './share-group-records.ts';
 import { existingOrNewShareGroup, lacksState } from './state-changes.ts';
 

@@ -1,28 +1,15 @@
 /** Creates share group records, like Kafka's `GroupCoordinatorRecordHelpers`. */
 import type { Assignment } from '../assignors/assignor.ts';
-import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assignment.ts';
-import type { GroupEpochs } from '../modern/modern-group.ts';
-import { commonRecords, type ModernRecord, type ValueOf } from '../modern/modern-records.ts';
+import { type CurrentAssignment, type OwnedPartitions, toTopicPartitions } from '../modern/current-assignment.ts';
+import { type ModernRecord, partitionRecords, type ValueOf } from '../modern/modern-records.ts';
 
 /** A member's identity and subscription. */
 export type ShareSubscription = ValueOf<'ShareGroupMemberMetadata'>;
 
-export const { assignmentRecord, memberTombstones } = commonRecords('Share');
-
-export function epochRecord(
-  groupId: string,
-  { epoch, metadataHash }: Pick<GroupEpochs, 'epoch' | 'metadataHash'>,
-): ModernRecord {
-  return { kind: 'ShareGroupMetadata', key: { groupId }, value: { epoch, metadataHash } };
-}
+export const { assignmentRecord, epochRecord, memberTombstones, targetRecord } = partitionRecords('Share');
 
 export function subscriptionRecord(groupId: string, memberId: string, value: ShareSubscription): ModernRecord {
   return { kind: 'ShareGroupMemberMetadata', key: { groupId, memberId }, value };
-}
-
-export function targetRecord(groupId: string, memberId: string, target: Assignment): ModernRecord {
-  const topicPartitions = Array.from(target, ([topicId, partitions]) => ({ topicId, partitions: [...partitions] }));
-  return { kind: 'ShareGroupTargetAssignmentMember', key: { groupId, memberId }, value: { topicPartitions } };
 }
 
 export function currentRecord(groupId: string, memberId: string, current: CurrentAssignment): ModernRecord {
@@ -46,8 +33,4 @@ export function groupTombstones(groupId: string): ModernRecord[] {
  */
 export function toOwned(assignment: Assignment): OwnedPartitions {
   return new Map(Array.from(assignment, ([id, partitions]) => [id, new Map(partitions.map((each) => [each, 0]))]));
-}
-
-export function toTopicPartitions(owned: OwnedPartitions): { topicId: string; partitions: number[] }[] {
-  return Array.from(owned, ([topicId, epochs]) => ({ topicId, partitions: [...epochs.keys()] }));
 }

@@ -10,6 +10,7 @@ import { simpleAssignor } from '../assignors/simple.ts';
 import type { HeartbeatResult } from '../consumer/request.ts';
 import { deleteGroup } from '../delete-groups.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
+import { partitionsOf } from '../modern/current-assignment.ts';
 import { withTopicNames } from '../modern/topic-names.ts';
 import { checkShareHeartbeat, type ShareClient, type ShareHeartbeat, shareHeartbeat } from './heartbeat.ts';
 import {
@@ -220,15 +221,12 @@ type DescribedShareGroup = ReturnType<typeof describeShareGroup>;
 function describeShareGroup(state: GroupState, groupId: string, committed: Offset) {
   const group = state.existing('share', groupId, committed);
   const { epoch, assignmentEpoch } = group.epochs(committed);
-  const members = Array.from(group.members.values(committed), ({ memberId, subscription, current }) => {
-    const assigned = new Map(Array.from(current.assigned, ([topicId, epochs]) => [topicId, [...epochs.keys()]]));
-    return {
-      ...subscription,
-      memberId,
-      memberEpoch: current.epoch,
-      assignment: withTopicNames(state.image(), assigned),
-    };
-  });
+  const members = Array.from(group.members.values(committed), ({ memberId, subscription, current }) => ({
+    ...subscription,
+    memberId,
+    memberEpoch: current.epoch,
+    assignment: withTopicNames(state.image(), partitionsOf(current.assigned)),
+  }));
   const groupState = group.stateName(committed);
   return { groupId, groupState, groupEpoch: epoch, assignmentEpoch, assignorName: simpleAssignor.name, members };
 }

@@ -1,6 +1,6 @@
 /** Creates and reads streams group records, like Kafka's `StreamsCoordinatorRecordHelpers`. */
 import type { Assignment } from '../assignors/assignor.ts';
-import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assignment.ts';
+import { type CurrentAssignment, fromStored, type OwnedPartitions } from '../modern/current-assignment.ts';
 import { commonRecords, type ModernRecord, type ValueOf } from '../modern/modern-records.ts';
 import { byRole, keyed, listed, listedOwned, type Role, taskKey } from './tasks.ts';
 import type { Topology } from './topology.ts';
@@ -69,11 +69,8 @@ export function fromCurrentRecord(value: StoredCurrent): CurrentAssignment {
     epoch: value.memberEpoch,
     previousEpoch: value.previousMemberEpoch,
     state: value.state - FIRST_STATE,
-    assigned: fromStored(value, value.memberEpoch),
-    revoking: fromStored(
-      byRole((role) => value[`${role}PendingRevocation`]),
-      value.memberEpoch,
-    ),
+    assigned: fromStored(keyed(value), value.memberEpoch),
+    revoking: fromStored(keyed(byRole((role) => value[`${role}PendingRevocation`])), value.memberEpoch),
   };
 }
 
@@ -89,19 +86,5 @@ function toStored(tasks: OwnedPartitions): Record<Role, StoredTasks> {
       const assignmentEpochs = role === 'activeTasks' ? partitions.map((partition) => epochs.get(partition)!) : [];
       return { subtopologyId, partitions, assignmentEpochs };
     }),
-  );
-}
-
-/**
- * Converts stored tasks to their in-memory form. Kafka versions before 4.2 did not store the epoch in which each task
- * was assigned, so it defaults to the member epoch.
- */
-function fromStored(stored: Readonly<Record<Role, StoredTasks>>, memberEpoch: number): OwnedPartitions {
-  const unknown = Math.max(memberEpoch, 0);
-  return new Map(
-    keyed(stored).map(([key, { partitions, assignmentEpochs }]) => [
-      key,
-      new Map(partitions.map((partition, i) => [partition, assignmentEpochs?.[i] ?? unknown])),
-    ]),
   );
 }
