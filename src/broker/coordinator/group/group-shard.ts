@@ -2,7 +2,6 @@ import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { logList } from '../../../common/platform/logging/log-list.ts';
 import type { Shard } from '../runtime/shard.ts';
 import type { Offset } from '../runtime/timeline.ts';
-import type { ClassicGroup } from './classic/group.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
 import { downgradeSoon } from './consumer/downgrade.ts';
 import { consumerSessions } from './consumer/sessions.ts';
@@ -101,7 +100,7 @@ export class GroupShard implements Shard<GroupRecord> {
   }
 
   onStopping(): void {
-    for (const group of this.state.classic.liveGroups()) failPendingRequests(group);
+    for (const group of this.state.classic.liveGroups()) group.failPendingRequests('NOT_COORDINATOR');
   }
 
   onUnloaded(): void {
@@ -123,8 +122,7 @@ export class GroupShard implements Shard<GroupRecord> {
   }
 
   #drop(groupId: string): void {
-    const group = this.state.classic.drop(groupId);
-    if (group !== undefined) failPendingRequests(group);
+    this.state.classic.drop(groupId)?.failPendingRequests('NOT_COORDINATOR');
   }
 
   #replayOffset(offset: Offset, producerId: number, record: OffsetCommitRecord): void {
@@ -171,14 +169,6 @@ export class GroupShard implements Shard<GroupRecord> {
     const { groups, offsets } = this.state;
     if (offsets.hasOffsets(groupId)) groups.set(groupId, { type: 'classic', metadata: null });
     else groups.delete(groupId);
-  }
-}
-
-/** Fails all pending requests of a group that this broker no longer coordinates. */
-function failPendingRequests(group: ClassicGroup): void {
-  for (const member of group.members()) {
-    member.respondToJoin({ error: 'NOT_COORDINATOR', memberId: member.memberId });
-    member.respondToSync({ error: 'NOT_COORDINATOR' });
   }
 }
 

@@ -1,4 +1,4 @@
-import { KafkaError } from '../../../../../protocol/errors.ts';
+import { type ErrorName, KafkaError } from '../../../../../protocol/errors.ts';
 import type { MemberProtocol } from '../requests.ts';
 import type { ClassicMember, Join } from './member.ts';
 import { CONSUMER_PROTOCOL_TYPE, commonProtocols, electProtocol, subscribedTopics } from './protocols.ts';
@@ -179,6 +179,13 @@ export class ClassicGroup {
     this.remove(oldMemberId);
     this.#put(replacement);
     if (wasLeader) this.leaderId = replacement.memberId;
+  }
+
+  failPendingRequests(error: ErrorName): void {
+    for (const member of this.members()) {
+      member.respondToJoin({ error, memberId: member.memberId });
+      member.respondToSync({ error });
+    }
   }
 
   /**

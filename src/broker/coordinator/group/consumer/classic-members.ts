@@ -16,7 +16,7 @@ import { MemberState, partitionsOf } from '../modern/current-assignment.ts';
 import { checkMissingTopics, checkSize, replaceStatic, type Sender, staticMember } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import type { HeartbeatRequest, MemberIdentity, SyncRequest, SyncResult } from '../requests.ts';
-import { decodeSubscription, encodeAssignment, toTopicIds } from './classic-protocol.ts';
+import { classicSubscription, encodeAssignment, toTopicIds } from './classic-protocol.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
 import type { Subscription } from './consumer-records.ts';
 import { downgradeSoon } from './downgrade.ts';
@@ -104,22 +104,9 @@ function senderOf(
 }
 
 function describe(state: GroupState, old: Subscription, join: Join) {
-  const { protocols, sessionTimeoutMs, rebalanceTimeoutMs, clientId, clientHost } = join;
   try {
-    const { topics, ownedPartitions, rackId } = decodeSubscription(protocols[0]!.metadata);
-    const supportedProtocols = protocols.map(({ name, metadata }) => ({ name, metadata }));
-    const subscription: Subscription = {
-      instanceId: join.groupInstanceId ?? old.instanceId,
-      rackId: rackId || old.rackId,
-      clientId,
-      clientHost,
-      subscribedTopicNames: [...new Set(topics)].sort(),
-      subscribedTopicRegex: '',
-      rebalanceTimeoutMs,
-      serverAssignor: old.serverAssignor,
-      classicMemberMetadata: { sessionTimeoutMs, supportedProtocols },
-    };
-    return { subscription, reported: toTopicIds(state.image(), ownedPartitions) };
+    const { subscription, reported } = classicSubscription(join, old);
+    return { subscription, reported: toTopicIds(state.image(), reported) };
   } catch (failure) {
     if (failure instanceof DecodeError) throw inconsistent('The subscription cannot be decoded.');
     throw failure;

@@ -1,6 +1,7 @@
 /**
  * The wire format of classic members' subscriptions and assignments, which identify topics by name rather than by ID.
  */
+
 import { decodePayload } from '../../../../../protocol/codec.ts';
 import {
   consumerProtocolAssignment,
@@ -12,7 +13,9 @@ import { Reader } from '../../../../../protocol/wire/reader.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import { withPrefix } from '../../runtime/record-bytes.ts';
 import type { Assignment } from '../assignors/assignor.ts';
+import type { ClassicMemberInit } from '../classic/member.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
+import type { Subscription } from './consumer-records.ts';
 
 /**
  * The latest schema version that Samsa supports. Newer versions only append fields, so they can be decoded with this
@@ -61,4 +64,30 @@ function versionOf(bytes: Buffer): number {
   const version = new Reader(bytes).int16();
   if (version < 0) throw new DecodeError(`invalid consumer protocol version ${version}`);
   return Math.min(version, LATEST_VERSION);
+}
+
+/**
+ * Converts what a classic member sent when it joined. Its first protocol is the one in use.
+ * @param old the member's previous subscription
+ * @throws DecodeError
+ */
+export function classicSubscription(
+  member: ClassicMemberInit,
+  old: Subscription,
+): { subscription: Subscription; reported: NamedPartitions } {
+  const { protocols, sessionTimeoutMs, rebalanceTimeoutMs, clientId, clientHost } = member;
+  const { topics, ownedPartitions, rackId } = decodeSubscription(protocols[0]!.metadata);
+  const supportedProtocols = protocols.map(({ name, metadata }) => ({ name, metadata }));
+  const subscription: Subscription = {
+    instanceId: member.groupInstanceId ?? old.instanceId,
+    rackId: rackId || old.rackId,
+    clientId,
+    clientHost,
+    subscribedTopicNames: [...new Set(topics)].sort(),
+    subscribedTopicRegex: '',
+    rebalanceTimeoutMs,
+    serverAssignor: old.serverAssignor,
+    classicMemberMetadata: { sessionTimeoutMs, supportedProtocols },
+  };
+  return { subscription, reported: ownedPartitions };
 }

@@ -2,18 +2,14 @@
  * Defines the ConsumerGroupHeartbeat request and result types, and the validation that does not depend on group state.
  */
 
-import {
-  JOIN_GROUP_MEMBER_EPOCH,
-  LEAVE_GROUP_MEMBER_EPOCH,
-  LEAVE_GROUP_STATIC_MEMBER_EPOCH,
-} from '../../../../../protocol/constants.ts';
+import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { consumerGroupHeartbeatRequest } from '../../../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import type { Decoded } from '../../../../../protocol/schema/table.ts';
 import type { PatternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 import { abridged } from '../../../../common/text/wording.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
-import { checkNotEmpty, invalidEpoch, invalidJoin, missingInstanceId } from '../modern/members.ts';
+import { checkNotEmpty, checkRequestedEpoch, invalidJoin } from '../modern/members.ts';
 
 export type Heartbeat = Decoded<typeof consumerGroupHeartbeatRequest>;
 
@@ -52,20 +48,14 @@ export function checkHeartbeat(
   checkNotEmpty('GroupId', groupId);
   checkNotEmpty('InstanceId', instanceId);
   checkNotEmpty('RackId', rackId);
-  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) {
-    checkJoining(request);
-  } else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null) {
-    throw missingInstanceId();
-  } else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
-    throw invalidEpoch(memberEpoch, LEAVE_GROUP_STATIC_MEMBER_EPOCH);
-  }
+  checkRequestedEpoch(request, request.rebalanceTimeoutMs);
+  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) checkJoining(request);
   if (serverAssignor === null || assignors.includes(serverAssignor)) return;
   const message = `this broker has no assignor named ${abridged(serverAssignor)}; set group.remote.assignor to one of ${assignors.join(', ')}`;
   throw new KafkaError('UNSUPPORTED_ASSIGNOR', message);
 }
 
 function checkJoining(request: Heartbeat): void {
-  if (request.rebalanceTimeoutMs === -1) throw invalidJoin('a RebalanceTimeoutMs other than -1');
   if (request.topicPartitions?.length !== 0) throw invalidJoin('an empty list in TopicPartitions');
   if (request.subscribedTopicNames === null && request.subscribedTopicRegex === null) {
     throw invalidJoin('a subscription, in SubscribedTopicNames or SubscribedTopicRegex');

@@ -13,8 +13,8 @@ import type { GroupState } from '../group-state.ts';
 import { MemberState, type OwnedPartitions, partitionsOf } from '../modern/current-assignment.ts';
 import { MAX_MISSING_TOPICS } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
-import { decodeAssignment, decodeSubscription, type NamedPartitions } from './classic-protocol.ts';
-import { ConsumerGroup } from './consumer-group.ts';
+import { classicSubscription, decodeAssignment, type NamedPartitions } from './classic-protocol.ts';
+import { ConsumerGroup, NEW_SUBSCRIPTION } from './consumer-group.ts';
 import {
   assignmentRecord,
   currentRecord,
@@ -58,10 +58,7 @@ export function upgraded(
   const epoch = epochRecord(groupId, { epoch: classic.generationId, metadataHash });
   group.replay(epoch);
 
-  for (const member of classic.members()) {
-    member.respondToJoin({ error: 'REBALANCE_IN_PROGRESS', memberId: member.memberId });
-    member.respondToSync({ error: 'REBALANCE_IN_PROGRESS' });
-  }
+  classic.failPendingRequests('REBALANCE_IN_PROGRESS');
   state.logger.info({ groupId, members: classic.size }, 'group switches to the consumer protocol');
   return { group, records: [...state.group(groupId)!.tombstones(), ...records, epoch] };
 }
@@ -150,33 +147,22 @@ function decodeMembers({ topicsByName }: MetadataImage, classic: ClassicGroup): 
 }
 
 function decodeMember({ groupId, protocolName }: ClassicGroup, member: ClassicMember): DecodedMember {
-  const { memberId, protocols, sessionTimeoutMs, assignment } = member;
+  const { memberId, assignment } = member;
   // A consumer group takes a member's first protocol for the one in use. A member that joined during the current
   // rebalance may not list the elected one.
-  const supportedProtocols = protocols
-    .map(({ name, metadata }) => ({ name, metadata }))
-    .sort((a, b) => Number(b.name === protocolName) - Number(a.name === protocolName));
+  const protocols = member.protocols.toSorted(
+    (a, b) => Number(b.name === protocolName) - Number(a.name === protocolName),
+  );
 
   try {
-    const { topics, rackId, ownedPartitions } = decodeSubscription(supportedProtocols[0]!.metadata);
+    const { subscription, reported } = classicSubscription({ ...member, protocols }, NEW_SUBSCRIPTION);
     const { assignedPartitions, userData } = assignment.length > 0 ? decodeAssignment(assignment) : NO_PARTITIONS;
     // A consumer group cannot provide user data. With a standard assignor, librdkafka's leader adds some that nobody reads.
     if (userData?.length && !STANDARD_ASSIGNORS.has(protocolName)) {
       throw upgradeError(groupId, 'it has a custom assignor; stop the classic members first');
     }
 
-    const subscription: Subscription = {
-      instanceId: member.groupInstanceId,
-      rackId: rackId || null,
-      clientId: member.clientId,
-      clientHost: member.clientHost,
-      subscribedTopicNames: [...new Set(topics)].sort(),
-      subscribedTopicRegex: '',
-      rebalanceTimeoutMs: member.rebalanceTimeoutMs,
-      serverAssignor: null,
-      classicMemberMetadata: { sessionTimeoutMs, supportedProtocols },
-    };
-    return { memberId, subscription, assigned: assignedPartitions, reported: ownedPartitions };
+    return { memberId, subscription, assigned: assignedPartitions, reported };
   } catch (failure) {
     if (!(failure instanceof DecodeError)) throw failure;
     throw upgradeError(

@@ -201,8 +201,17 @@ export function invalidEpoch(epoch: number, lowest: number): KafkaError {
   );
 }
 
-export function missingInstanceId(): KafkaError {
-  return invalidRequest(
+/**
+ * Checks the epoch of a heartbeat to a group type that can have static members.
+ * @throws INVALID_REQUEST
+ */
+export function checkRequestedEpoch({ memberEpoch, instanceId }: SenderIdentity, rebalanceTimeoutMs: number): void {
+  if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) throw invalidEpoch(memberEpoch, LEAVE_GROUP_STATIC_MEMBER_EPOCH);
+  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH && rebalanceTimeoutMs === -1) {
+    throw invalidJoin('a RebalanceTimeoutMs other than -1');
+  }
+  if (memberEpoch !== LEAVE_GROUP_STATIC_MEMBER_EPOCH || instanceId !== null) return;
+  throw invalidRequest(
     'only a static member can leave with member epoch -2; send its InstanceId, or leave with epoch -1',
   );
 }

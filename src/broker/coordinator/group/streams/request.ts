@@ -1,6 +1,6 @@
 /** StreamsGroupHeartbeat types and request validation. */
 
-import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
+import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { MAX_REPEATED_ID_LENGTH } from '../../../../../protocol/request-limits.ts';
 import type {
   streamsGroupHeartbeatRequest,
@@ -8,7 +8,7 @@ import type {
 } from '../../../../../protocol/schema/88-streams-group-heartbeat.ts';
 import type { Decoded, Encodable } from '../../../../../protocol/schema/table.ts';
 import { abridged } from '../../../../common/text/wording.ts';
-import { checkNotEmpty, invalidEpoch, invalidJoin, invalidRequest, missingInstanceId } from '../modern/members.ts';
+import { checkNotEmpty, checkRequestedEpoch, invalidJoin, invalidRequest } from '../modern/members.ts';
 import { type ConfiguredTopology, MAX_TASKS } from './configured-topology.ts';
 import type { Status } from './status.ts';
 import type { MemberOffsets, TaskOffsets } from './streams-group.ts';
@@ -60,13 +60,8 @@ export function checkHeartbeat(request: StreamsHeartbeat): void {
       `the heartbeat has a ProcessId of ${request.processId?.length} characters; the limit is ${MAX_REPEATED_ID_LENGTH}`,
     );
   }
-  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) {
-    checkJoining(request);
-  } else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null) {
-    throw missingInstanceId();
-  } else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
-    throw invalidEpoch(memberEpoch, LEAVE_GROUP_STATIC_MEMBER_EPOCH);
-  }
+  checkRequestedEpoch(request, request.rebalanceTimeoutMs);
+  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) checkJoining(request);
   if (ROLES.some((role) => (request[role] === null) !== (request.activeTasks === null))) {
     throw invalidRequest(
       'the heartbeat has only some of ActiveTasks, StandbyTasks and WarmupTasks; send all three or none',
@@ -80,7 +75,6 @@ export function checkHeartbeat(request: StreamsHeartbeat): void {
 }
 
 function checkJoining(request: StreamsHeartbeat): void {
-  if (request.rebalanceTimeoutMs === -1) throw invalidJoin('a RebalanceTimeoutMs other than -1');
   for (const role of ROLES) {
     if (request[role]?.length === 0) continue;
     throw invalidJoin(`an empty list in ${role[0]!.toUpperCase()}${role.slice(1)}`);
