@@ -4,10 +4,10 @@ import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { OFFSET_FETCH, type offsetFetchRequest } from '../../../protocol/schema/09-offset-fetch.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { groupByTopic } from '../../../protocol/topic-partition.ts';
+import { groupByTopic, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
-import type { FetchedOffset, GroupReader, TopicPartitionOfGroup } from '../coordinator/group/requests.ts';
+import type { FetchedOffset, GroupReader } from '../coordinator/group/requests.ts';
 import { mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
@@ -21,11 +21,7 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 10;
  */
 const FIRST_VERSION_WITH_ERROR = 2;
 
-interface WantedTopic {
-  readonly name: string;
-  readonly topicId: string;
-  readonly partitionIndexes: readonly number[];
-}
+type WantedTopic = NonNullable<Decoded<typeof offsetFetchRequest>['groups'][number]['topics']>[number];
 
 export const offsetFetch = handler({
   api: OFFSET_FETCH,
@@ -129,7 +125,7 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
 
 async function fetchOffsets(
   group: WantedGroup,
-  partitions: readonly TopicPartitionOfGroup[] | null,
+  partitions: readonly TopicIdPartition[] | null,
   requireStable: boolean,
   broker: BrokerContext,
 ): Promise<FetchedOffset[]> {

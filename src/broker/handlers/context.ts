@@ -5,6 +5,7 @@ import type { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.t
 import type { DESCRIBE_TRAFFIC } from '../../../protocol/samsa/schema/describe-traffic.ts';
 import type { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
 import type { BrokerTraceFilter } from '../../../protocol/samsa/schema/read-trace.ts';
+import type { PUSH_TELEMETRY } from '../../../protocol/schema/72-push-telemetry.ts';
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
@@ -72,13 +73,7 @@ export interface InstanceSubscription {
   readonly metrics: readonly string[];
 }
 
-export interface Push {
-  readonly clientInstanceId: string;
-  readonly subscriptionId: number;
-  readonly terminating: boolean;
-  readonly compressionType: number;
-  readonly metrics: Buffer;
-}
+export type Push = Decoded<(typeof PUSH_TELEMETRY)[0]>;
 
 export interface AutoCreation {
   readonly name: string;

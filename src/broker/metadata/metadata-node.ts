@@ -1,8 +1,5 @@
 import { join } from 'node:path';
-import type { Clock } from '../../common/platform/clock.ts';
 import { type FileSystem, isFileSystemError } from '../../common/platform/files/file-system.ts';
-import type { Logger } from '../../common/platform/logging/logger.ts';
-import type { Random } from '../../common/platform/random.ts';
 import { CatchUp } from '../raft/catch-up.ts';
 import { FIRST_CHECKPOINT, readCheckpoint } from '../raft/checkpoint.ts';
 import { removeCorruptSnapshots } from '../raft/corrupt-snapshots.ts';
@@ -31,24 +28,12 @@ import { defaultSnapshotConfig, type SnapshotConfig, SnapshotGenerator } from '.
 import { TopicDeletions } from './topic-deletions.ts';
 import type { UncleanElection } from './unclean-elections.ts';
 
-export interface MetadataNodeOptions {
-  readonly nodeId: number;
-  /** Absolute paths of the usable `log.dirs`. */
-  readonly logDirs: readonly string[];
-  /** `metadata.log.dir`, by default the first of `log.dirs`. */
-  readonly metadataLogDir: string;
-  readonly clusterId?: string;
-  readonly newClusterFeatures?: DataDirectoriesOptions['newClusterFeatures'];
-  readonly firstStart?: DataDirectoriesOptions['firstStart'];
+export interface MetadataNodeOptions extends Omit<DataDirectoriesOptions, 'controllerEndpoint'> {
   /**
    * The endpoints at which other nodes can reach this controller. Defaults to the endpoints recorded in the voter set.
    */
   readonly controllerEndpoints?: readonly Endpoint[];
   readonly config: ControllerConfig;
-  readonly fs: FileSystem;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
   /** `controller.quorum.*`. Defaults match Kafka's. */
   readonly raftConfig?: RaftConfig;
   /** `metadata.log.*` and `metadata.max.retention.*`. Defaults match Kafka's. */

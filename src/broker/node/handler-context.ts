@@ -1,13 +1,5 @@
-import type { TimeBudget } from '../../common/async/time-budget.ts';
-import type { BufferPool } from '../../common/collections/buffer-pool.ts';
-import type { Clock } from '../../common/platform/clock.ts';
-import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
-import type { Network } from '../../common/platform/network/network.ts';
-import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
 import type { AuditLog } from '../dispatch/audit-log.ts';
-import type { ConfigView } from '../effective-config/config-view.ts';
 import type { BrokerContext, ControllerContext, ServingContext } from '../handlers/context.ts';
 import { featuresFor } from '../handlers/shared/supported-features.ts';
 import { ProducerConnections } from '../log/admission/producer-connections.ts';
@@ -15,20 +7,17 @@ import { emptyImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import { ClientTopics } from '../peers/client-topics.ts';
 import type { ControllerChannel } from '../peers/controller-channel.ts';
+import type { BrokerPorts } from '../ports.ts';
 import type { QuorumDescription } from '../raft/messages.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { Quotas } from '../security/quotas/quotas.ts';
 
 /** The components common to all node roles. */
-export interface NodeParts {
-  readonly config: BrokerConfig;
-  readonly clock: Clock;
-  readonly timeBudget: TimeBudget;
-  readonly sandbox: Sandbox;
-  readonly network: Network;
-  readonly buffers: BufferPool;
-  readonly view: ConfigView;
-  readonly loggers: LoggerLevels;
+export interface NodeParts
+  extends Pick<
+    BrokerPorts,
+    'config' | 'clock' | 'timeBudget' | 'sandbox' | 'network' | 'buffers' | 'view' | 'loggers'
+  > {
   readonly authorizer: Authorizer | null;
   readonly quotas: Quotas | null;
   readonly audit: AuditLog | null;

@@ -110,26 +110,15 @@ export interface NodeOptions {
 /** How long a graceful shutdown waits for clients to read their responses. */
 export const STOP_GRACE_MS = 10_000;
 
-export interface OpenNode {
-  /** When startup began, on the node's clock. */
-  readonly startedMs: number;
-  readonly ports: BrokerPorts;
+export interface OpenNode extends Services, Server {
   readonly parts: NodeParts & { readonly quotas: Quotas; readonly certificates: CertificateExpiry };
   readonly channel: ControllerChannel;
-  readonly sockets: SocketServer;
   readonly boundListeners: readonly BoundListener[];
-  /** Defers requests on the client listeners until the broker is ready. */
-  readonly clientDispatcher: DeferredDispatcher;
   /** The APIs served on the controller listeners. */
   readonly controllers: NodeApis;
-  readonly tls: ListenersTls | null;
   readonly reconfigurables: Reconfigurables;
-  readonly stats: RequestStats;
-  readonly loopWatch: LoopWatch;
   /** The source of SCRAM credentials and delegation tokens for authentication. */
   readonly credentials: MetadataCredentialsOptions;
-  /** Aborted when the node stops. */
-  readonly stopping: AbortSignal;
   /** The unusable log directories, each with its error. */
   readonly failedDirs: ReadonlyMap<string, Error>;
   readonly authorizer: (image: () => MetadataImage) => Authorizer | null;
@@ -139,11 +128,13 @@ export interface OpenNode {
 
 /** The ports, and the other services that are created with them. */
 interface Services {
+  /** When startup began, on the node's clock. */
   readonly startedMs: number;
   readonly ports: BrokerPorts;
   readonly certificates: CertificateExpiry;
   readonly stats: RequestStats;
   readonly loopWatch: LoopWatch;
+  /** Aborted when the node stops. */
   readonly stopping: AbortSignal;
   /** The map behind `ports.diskSpaces`. It is empty until `openDirectories` fills it. */
   readonly diskSpaces: Map<string, DiskSpace>;
@@ -154,6 +145,7 @@ interface Server {
   readonly sockets: SocketServer;
   readonly tls: ListenersTls | null;
   readonly quotas: Quotas;
+  /** Defers requests on the client listeners until the broker is ready. */
   readonly clientDispatcher: DeferredDispatcher;
   readonly controllerDispatcher: DeferredDispatcher;
 }
@@ -175,7 +167,7 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
   const hasPeers = (): boolean => !isLoaded || nodeIdsOf(metadata).some((id) => id !== config.nodeId);
 
   const services = createServices(options, hasPeers, running);
-  const { ports, stats, loopWatch, startedMs, stopping } = services;
+  const { ports, stats, stopping } = services;
   const { view, random } = ports;
 
   // Enable TLS reloads before waiting for the quorum, which a node cannot join with an expired certificate.
@@ -190,7 +182,7 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
 
   // Listen before joining the quorum: the node advertises its bound ports, and new controllers query each other to
   // bootstrap a cluster.
-  const { sockets, quotas, clientDispatcher } = server;
+  const { sockets, quotas } = server;
   const boundListeners = await sockets.start();
   running.add('sockets', () => sockets.stop(0));
 
@@ -227,20 +219,14 @@ export async function openNode(options: NodeOptions, running: RunningParts): Pro
   startDiskSpaceChecks(ports, running);
 
   return {
-    ports,
+    ...services,
+    ...server,
     parts,
     channel,
-    sockets,
     boundListeners,
-    clientDispatcher,
     controllers,
-    tls,
     reconfigurables,
-    stats,
-    loopWatch,
     credentials,
-    stopping,
-    startedMs,
     authorizer,
     failedDirs: directories.failed,
     unlessAborted: (work) => unlessAborted(work, signal),

@@ -1,5 +1,5 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { TopicIdPartition, TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import { GROUP_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -59,7 +59,6 @@ import type {
   ListedGroup,
   SyncRequest,
   SyncResult,
-  TopicPartitionOfGroup,
   TransactionalCommitRequest,
 } from './requests.ts';
 import { ShareGroups } from './share/share-groups.ts';
@@ -297,7 +296,7 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
    */
   async fetchOffsets(
     groupId: string,
-    partitions: readonly TopicPartitionOfGroup[] | null,
+    partitions: readonly TopicIdPartition[] | null,
     requireStable = false,
     reader: GroupReader = NO_MEMBER,
   ): Promise<FetchedOffset[]> {

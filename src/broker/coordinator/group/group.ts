@@ -5,18 +5,13 @@
 import type { Offset } from '../runtime/timeline.ts';
 import type { GroupRecord } from './group-records.ts';
 import type { CommittedOffset } from './offsets/offset-store.ts';
-import type { MemberIdentity } from './requests.ts';
+import type { CommitRequest, MemberIdentity } from './requests.ts';
 
 /** The group type names that clients see. */
 export type GroupType = 'classic' | 'consumer' | 'share' | 'streams';
 
 /** The client that commits offsets. */
-export interface Committer extends MemberIdentity {
-  /** The generation ID or member epoch. Negative for a consumer that uses manual assignment. */
-  readonly generationId: number;
-  /** Whether the version of the client's OffsetCommit request supports member epochs. */
-  readonly knowsMemberEpochs: boolean;
-}
+export type Committer = MemberIdentity & Pick<CommitRequest, 'generationId' | 'knowsMemberEpochs'>;
 
 /** Throws if the member may not commit or fetch the partition's offset. */
 export type PartitionCheck = (topic: string, topicId: string, partition: number) => void;

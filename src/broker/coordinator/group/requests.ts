@@ -131,13 +131,6 @@ export interface GroupReader {
   readonly memberEpoch: number;
 }
 
-export interface TopicPartitionOfGroup {
-  readonly topic: string;
-  /** The topic ID, or the zero UUID if the client identified the topic by name. */
-  readonly topicId: string;
-  readonly partition: number;
-}
-
 /**
  * The group's committed offset for one partition. `offset` is −1 if the group has not committed an offset for that
  * partition.

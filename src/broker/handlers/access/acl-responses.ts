@@ -2,19 +2,11 @@
 
 import type { Acl } from '../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { describeAclsRequest } from '../../../../protocol/schema/29-describe-acls.ts';
+import type { Decoded } from '../../../../protocol/schema/table.ts';
 import type { AclFilter } from '../../metadata/image/acls.ts';
 
-interface WireFilter {
-  readonly resourceTypeFilter: number;
-  readonly resourceNameFilter: string | null;
-  readonly patternTypeFilter: number;
-  readonly principalFilter: string | null;
-  readonly hostFilter: string | null;
-  readonly operation: number;
-  readonly permissionType: number;
-}
-
-export function aclFilter(wire: WireFilter): AclFilter {
+export function aclFilter(wire: Decoded<typeof describeAclsRequest>): AclFilter {
   return {
     resourceType: wire.resourceTypeFilter,
     resourceName: wire.resourceNameFilter,
@@ -27,15 +19,11 @@ export function aclFilter(wire: WireFilter): AclFilter {
 }
 
 export function byResource(acls: readonly Acl[]) {
-  const resources = new Map<string, { resourceType: number; resourceName: string; patternType: number; acls: Acl[] }>();
-  for (const acl of acls) {
-    const { resourceType, resourceName, patternType } = acl;
-    const key = `${resourceType}:${patternType}:${resourceName}`;
-    const resource = resources.get(key) ?? { resourceType, resourceName, patternType, acls: [] };
-    resources.set(key, resource);
-    resource.acls.push(acl);
-  }
-  return [...resources.values()];
+  const resources = Map.groupBy(acls, (acl) => `${acl.resourceType}:${acl.patternType}:${acl.resourceName}`);
+  return Array.from(resources.values(), (ofResource) => {
+    const { resourceType, resourceName, patternType } = ofResource[0]!;
+    return { resourceType, resourceName, patternType, acls: ofResource };
+  });
 }
 
 /** @throws SECURITY_DISABLED if no authorizer is configured */

@@ -1,21 +1,12 @@
 import { type ErrorName, type KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { offsetCommitRequest } from '../../../../protocol/schema/08-offset-commit.ts';
+import type { Decoded } from '../../../../protocol/schema/table.ts';
 import type { CommitRequest } from '../../coordinator/group/requests.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 import { respondForPartitions } from './known-partitions.ts';
 
-interface PartitionToCommit {
-  readonly partitionIndex: number;
-  readonly committedOffset: number;
-  readonly committedLeaderEpoch: number;
-  readonly committedMetadata: string | null;
-}
-
-interface TopicToCommit {
-  readonly name: string;
-  readonly topicId: string;
-  readonly partitions: readonly PartitionToCommit[];
-}
+type TopicToCommit = Decoded<typeof offsetCommitRequest>['topics'][number];
 
 /**
  * Commits a request's offsets and returns an error code (or NONE) for each partition. A group-level error is applied to

@@ -7,6 +7,8 @@ import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { DEAD_LETTER_TOPIC } from '../../../../protocol/samsa/queues.ts';
+import type { ALTER_CONFIGS } from '../../../../protocol/schema/33-alter-configs.ts';
+import type { Decoded } from '../../../../protocol/schema/table.ts';
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import { hasSafeguard, offSwitch } from '../../../common/config/safeguards.ts';
 import { findBrokerKey } from '../../../common/config/settings.ts';
@@ -104,14 +106,7 @@ export async function alterResources<R extends Resource>(
 
 /** Converts the controller response to a forwarded request into per-resource results. */
 export async function alteredByController(
-  forwarded: Promise<{
-    readonly responses: readonly {
-      readonly resourceType: number;
-      readonly resourceName: string;
-      readonly errorCode: number;
-      readonly errorMessage: string | null;
-    }[];
-  }>,
+  forwarded: Promise<Decoded<(typeof ALTER_CONFIGS)[1]>>,
 ): Promise<AlteredConfigs[]> {
   const { responses } = await forwarded;
   return responses.map(({ resourceType, resourceName, errorCode, errorMessage }) => {

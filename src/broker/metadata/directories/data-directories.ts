@@ -19,7 +19,9 @@ import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
 
 export interface DataDirectoriesOptions {
   readonly nodeId: number;
+  /** Absolute paths of the usable `log.dirs`. */
   readonly logDirs: readonly string[];
+  /** `metadata.log.dir`, by default the first of `log.dirs`. */
   readonly metadataLogDir: string;
   /** If set, formatted directories must have this cluster ID. */
   readonly clusterId?: string;

@@ -2,17 +2,14 @@
  * Implements the equivalent of `kafka-storage format`, which prepares a node's directories either for a new cluster or
  * for joining an existing one.
  */
-import type { Clock } from '../../../common/platform/clock.ts';
-import type { FileSystem } from '../../../common/platform/files/file-system.ts';
-import { type Random, randomUuid } from '../../../common/platform/random.ts';
+import { randomUuid } from '../../../common/platform/random.ts';
 import type { Voters } from '../../raft/logged-batch.ts';
-import type { VoterEndpoint } from '../../raft/messages.ts';
 import { alterScramCredentials } from '../control/scram-control.ts';
 import type { ScramUpsertion } from '../controller-requests.ts';
 import { KRAFT_VERSION, METADATA_VERSION } from '../features.ts';
 import { emptyImage, makeImage } from '../image/image.ts';
 import { FeatureLevelError, metadataVersionName, newClusterFeatures } from '../releases.ts';
-import { agreedClusterId } from './data-directories.ts';
+import { agreedClusterId, type DataDirectoriesOptions } from './data-directories.ts';
 import { removeLeftovers } from './leftovers.ts';
 import { DirectoryError, type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.ts';
 import { checkMetadataLog } from './metadata-log-check.ts';
@@ -25,14 +22,9 @@ import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
 export type InitialQuorum =
   { readonly kind: 'standalone' | 'join' | 'static' } | { readonly kind: 'controllers'; readonly voters: Voters };
 
-export interface FormatOptions {
-  readonly nodeId: number;
-  readonly logDirs: readonly string[];
-  readonly metadataLogDir: string;
-  readonly clusterId?: string;
+export interface FormatOptions extends Omit<DataDirectoriesOptions, 'firstStart' | 'newClusterFeatures' | 'logger'> {
   /** The cluster ID to use for a new cluster if `clusterId` is not given. Defaults to a random ID. */
   readonly newClusterId?: string;
-  readonly controllerEndpoint: VoterEndpoint;
   readonly quorum: InitialQuorum;
   readonly metadataVersion: number;
   /** Feature levels that override the defaults for `metadataVersion`. */
@@ -40,9 +32,6 @@ export interface FormatOptions {
   readonly scram: readonly ScramUpsertion[];
   /** Whether to skip directories that are already formatted, instead of failing. */
   readonly ignoreFormatted: boolean;
-  readonly fs: FileSystem;
-  readonly clock: Clock;
-  readonly random: Random;
 }
 
 /**

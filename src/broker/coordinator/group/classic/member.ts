@@ -10,18 +10,11 @@ export interface Join extends JoinRequest {
 
 export const EMPTY_ASSIGNMENT = Buffer.alloc(0);
 
-export interface ClassicMemberInit {
-  readonly memberId: string;
-  readonly groupInstanceId: string | null;
-  readonly clientId: string;
-  readonly clientHost: string;
-  readonly protocolType: string;
-  readonly protocols: readonly MemberProtocol[];
-  readonly rebalanceTimeoutMs: number;
-  readonly sessionTimeoutMs: number;
-  readonly assignment?: Buffer;
-  readonly isRestored?: boolean;
-}
+export type ClassicMemberInit = Omit<
+  JoinRequest,
+  'groupId' | 'reason' | 'requiresKnownMemberId' | 'maySkipAssignment'
+> &
+  Partial<Pick<ClassicMember, 'assignment' | 'isRestored'>>;
 
 /** A member of a classic group, with its pending requests. */
 export class ClassicMember {

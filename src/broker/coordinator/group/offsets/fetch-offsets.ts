@@ -1,8 +1,9 @@
+import type { TopicIdPartition } from '../../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../../protocol/wire/uuid-text.ts';
 import { LATEST, type Offset } from '../../runtime/timeline.ts';
 import type { GroupState } from '../group-state.ts';
 import { ModernGroup } from '../modern/modern-group.ts';
-import type { FetchedOffset, GroupReader, TopicPartitionOfGroup } from '../requests.ts';
+import type { FetchedOffset, GroupReader } from '../requests.ts';
 import type { CommittedOffset } from './offset-store.ts';
 
 const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: '', seenEpoch: -1 };
@@ -16,7 +17,7 @@ const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: '', seenEpoch: -1 };
 export function fetchOffsets(
   state: GroupState,
   groupId: string,
-  partitions: readonly TopicPartitionOfGroup[] | null,
+  partitions: readonly TopicIdPartition[] | null,
   reader: GroupReader,
   at: Offset,
 ): FetchedOffset[] {
@@ -32,7 +33,7 @@ export function fetchOffsets(
 function someOffsets(
   state: GroupState,
   groupId: string,
-  partitions: readonly TopicPartitionOfGroup[],
+  partitions: readonly TopicIdPartition[],
   at: Offset,
 ): FetchedOffset[] {
   return partitions.map(({ topic, topicId, partition }) => {
