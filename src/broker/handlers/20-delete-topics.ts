@@ -1,7 +1,7 @@
 /** DeleteTopics by name or ID (KIP-516). */
 
 import { AclOperation } from '../../../protocol/acls.ts';
-import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import { DELETE_TOPICS, type deleteTopicsRequest } from '../../../protocol/schema/20-delete-topics.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
@@ -14,6 +14,7 @@ import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
+import { errorResult } from './shared/error-result.ts';
 
 /**
  * The first version in which a request that exceeds `controller_mutation_rate` is rejected. Earlier versions are only
@@ -81,7 +82,7 @@ function withVisibleName(reference: Reference, context: RequestContext, broker: 
 }
 
 function topicResult({ name, topicId }: Reference, error: KafkaError | null) {
-  return { name, topicId, errorCode: error?.errorCode ?? ErrorCode.NONE, errorMessage: error?.message ?? null };
+  return { name, topicId, ...errorResult(error) };
 }
 
 export const deleteTopics = handler({

@@ -36,7 +36,7 @@ export const writeTxnMarkers = handler({
     const isAllowed = mayDoToCluster(broker, context, AclOperation.ALTER) || mayActAsNode(broker, context);
     if (!isAllowed) throw clusterForbidden();
     context.quota?.exempt();
-    return response(markers, (marker, partition) => write(marker, partition, broker));
+    return { markers: await Promise.all(markers.map((marker) => writeAll(marker, broker))) };
   },
 
   failed: ({ markers }, { errorCode }) => ({
@@ -50,34 +50,17 @@ export const writeTxnMarkers = handler({
   }),
 });
 
-/** Writes all markers concurrently. */
-async function response(
-  markers: readonly Marker[],
-  writeMarker: (marker: Marker, partition: TopicPartition) => Promise<void>,
-) {
-  const errorOf = (marker: Marker, partition: TopicPartition): Promise<number> =>
-    writeMarker(marker, partition).then(
-      () => ErrorCode.NONE,
-      (failure: unknown) => toKafkaError(failure).errorCode,
-    );
-  return {
-    markers: await Promise.all(
-      markers.map(async (marker) => ({
-        producerId: marker.producerId,
-        topics: await Promise.all(
-          marker.topics.map(async ({ name, partitionIndexes }) => ({
-            name,
-            partitions: await Promise.all(
-              partitionIndexes.map(async (partitionIndex) => ({
-                partitionIndex,
-                errorCode: await errorOf(marker, { topic: name, partition: partitionIndex }),
-              })),
-            ),
-          })),
-        ),
-      })),
-    ),
+/** Writes a marker to all of its partitions concurrently. */
+async function writeAll(marker: Marker, broker: BrokerContext) {
+  const respond = async (topic: string, partitionIndex: number) => {
+    const error = await write(marker, { topic, partition: partitionIndex }, broker).then(() => null, toKafkaError);
+    return { partitionIndex, errorCode: error?.errorCode ?? ErrorCode.NONE };
   };
+  const topics = marker.topics.map(async ({ name, partitionIndexes }) => ({
+    name,
+    partitions: await Promise.all(partitionIndexes.map((index) => respond(name, index))),
+  }));
+  return { producerId: marker.producerId, topics: await Promise.all(topics) };
 }
 
 /** Writes a marker to one partition, and resolves when the marker is committed. */

@@ -7,6 +7,7 @@ import { mirrorConflict } from '../metadata/control/mirror-control.ts';
 import { createPartitions as decide } from '../metadata/control/topic-control.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
+import { errorResult } from './shared/error-result.ts';
 
 /**
  * The first version in which a request that exceeds `controller_mutation_rate` is rejected. Earlier versions are only
@@ -43,14 +44,13 @@ export const createPartitions = handler({
     const duplicate = new KafkaError('INVALID_REQUEST', 'the request lists this topic more than once; list it once');
     return {
       results: [
-        ...duplicated.map(([name]) => ({ name, errorCode: duplicate.errorCode, errorMessage: duplicate.message })),
+        ...duplicated.map(([name]) => ({ name, ...errorResult(duplicate) })),
         ...[...times.keys()]
           .filter((name) => times.get(name) === 1 && !mayAlter(name))
           .map((name) => ({ name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage: null })),
         ...[...conflicts.filter(({ error }) => error !== null), ...results].map(({ name, error }) => ({
           name,
-          errorCode: error?.errorCode ?? ErrorCode.NONE,
-          errorMessage: error?.message ?? null,
+          ...errorResult(error),
         })),
       ],
     };

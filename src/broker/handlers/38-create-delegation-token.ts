@@ -9,11 +9,9 @@ import { CREATE_DELEGATION_TOKEN } from '../../../protocol/schema/38-create-dele
 import { principalName } from '../../common/security/principal.ts';
 import { createToken as decide } from '../metadata/control/token-control.ts';
 import { isAllowed } from './access/access.ts';
-import { checkTokenRequest, namedOrRequester, wirePrincipal } from './access/token-requests.ts';
+import { checkTokenRequest, namedOrRequester, tokenPrincipals } from './access/token-requests.ts';
 import { handler } from './handler.ts';
-import type { RequestContext } from './request-context.ts';
 
-const FIRST_VERSION_WITH_REQUESTER = 3;
 const NO_TOKEN = {
   issueTimestampMs: -1,
   expiryTimestampMs: -1,
@@ -43,7 +41,7 @@ export const createDelegationToken = handler({
     };
     const { token, hmac } = await broker.controller.write((state, ports) => decide(state, ports, creation));
     return {
-      ...principals(owner, requester, context),
+      ...tokenPrincipals(owner, requester, context),
       errorCode: ErrorCode.NONE,
       issueTimestampMs: token.issueTimestamp,
       expiryTimestampMs: token.expirationTimestamp,
@@ -55,16 +53,6 @@ export const createDelegationToken = handler({
 
   failed({ ownerPrincipalType, ownerPrincipalName }, { errorCode }, context) {
     const owner = namedOrRequester(context, { type: ownerPrincipalType, name: ownerPrincipalName });
-    return { ...principals(owner, principalName(context.principal), context), errorCode, ...NO_TOKEN };
+    return { ...tokenPrincipals(owner, principalName(context.principal), context), errorCode, ...NO_TOKEN };
   },
 });
-
-function principals(owner: string, requester: string, { apiVersion }: RequestContext) {
-  if (apiVersion < FIRST_VERSION_WITH_REQUESTER) return wirePrincipal(owner);
-  const { principalType, principalName: name } = wirePrincipal(requester);
-  return {
-    ...wirePrincipal(owner),
-    tokenRequesterPrincipalType: principalType,
-    tokenRequesterPrincipalName: name,
-  };
-}

@@ -10,10 +10,8 @@ import { principalName } from '../../common/security/principal.ts';
 import { isOwnerOrRenewer, tokenHmac } from '../metadata/control/token-control.ts';
 import { type DelegationToken, securityRecords } from '../metadata/image/security-records.ts';
 import { isAllowed } from './access/access.ts';
-import { checkTokenRequest, wirePrincipal } from './access/token-requests.ts';
+import { checkTokenRequest, tokenPrincipals, wirePrincipal } from './access/token-requests.ts';
 import { handler } from './handler.ts';
-
-const FIRST_VERSION_WITH_REQUESTER = 3;
 
 export const describeDelegationToken = handler({
   api: DESCRIBE_DELEGATION_TOKEN,
@@ -47,25 +45,15 @@ export const describeDelegationToken = handler({
     const tokens = [...securityRecords(broker.image()).tokens.values()].filter(isVisible);
     return {
       errorCode: ErrorCode.NONE,
-      tokens: tokens.map((token) => {
-        const requester = wirePrincipal(token.requester);
-        const includesRequester = context.apiVersion >= FIRST_VERSION_WITH_REQUESTER;
-        return {
-          ...wirePrincipal(token.owner),
-          ...(includesRequester
-            ? {
-                tokenRequesterPrincipalType: requester.principalType,
-                tokenRequesterPrincipalName: requester.principalName,
-              }
-            : {}),
-          issueTimestamp: token.issueTimestamp,
-          expiryTimestamp: token.expirationTimestamp,
-          maxTimestamp: token.maxTimestamp,
-          tokenId: token.tokenId,
-          hmac: tokenHmac(secret, token.tokenId),
-          renewers: token.renewers.map(wirePrincipal),
-        };
-      }),
+      tokens: tokens.map((token) => ({
+        ...tokenPrincipals(token.owner, token.requester, context),
+        issueTimestamp: token.issueTimestamp,
+        expiryTimestamp: token.expirationTimestamp,
+        maxTimestamp: token.maxTimestamp,
+        tokenId: token.tokenId,
+        hmac: tokenHmac(secret, token.tokenId),
+        renewers: token.renewers.map(wirePrincipal),
+      })),
     };
   },
 

@@ -1,8 +1,10 @@
 /** ElectLeaders (KIP-460): runs preferred leader elections, or unclean elections for leaderless partitions. */
+
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { ELECT_LEADERS } from '../../../protocol/schema/43-elect-leaders.ts';
 import { electLeaders as decide } from '../metadata/control/leader-election.ts';
 import { handler } from './handler.ts';
+import { errorResult } from './shared/error-result.ts';
 
 export const electLeaders = handler({
   api: ELECT_LEADERS,
@@ -25,11 +27,7 @@ export const electLeaders = handler({
       errorCode: ErrorCode.NONE,
       replicaElectionResults: elected.map(({ topic, partitions }) => ({
         topic,
-        partitionResult: partitions.map(({ partition, error }) => ({
-          partitionId: partition,
-          errorCode: error?.errorCode ?? ErrorCode.NONE,
-          errorMessage: error?.message ?? null,
-        })),
+        partitionResult: partitions.map(({ partition, error }) => ({ partitionId: partition, ...errorResult(error) })),
       })),
     };
   },

@@ -1,8 +1,10 @@
 /** AlterPartitionReassignments (KIP-455). A request can forbid changes to the replication factor (KIP-860). */
+
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { ALTER_PARTITION_REASSIGNMENTS } from '../../../protocol/schema/45-alter-partition-reassignments.ts';
 import { alterReassignments as decide } from '../metadata/control/reassignment-control.ts';
 import { handler } from './handler.ts';
+import { errorResult } from './shared/error-result.ts';
 
 export const alterPartitionReassignments = handler({
   api: ALTER_PARTITION_REASSIGNMENTS,
@@ -21,11 +23,7 @@ export const alterPartitionReassignments = handler({
       errorMessage: topics.length === 0 ? '' : null,
       responses: altered.map(({ name, partitions }) => ({
         name,
-        partitions: partitions.map(({ partitionIndex, error }) => ({
-          partitionIndex,
-          errorCode: error?.errorCode ?? ErrorCode.NONE,
-          errorMessage: error?.message ?? null,
-        })),
+        partitions: partitions.map(({ partitionIndex, error }) => ({ partitionIndex, ...errorResult(error) })),
       })),
     };
   },

@@ -1,9 +1,10 @@
 /** AlterClientQuotas (KIP-546). */
-import { ErrorCode } from '../../../protocol/errors.ts';
+
 import { ALTER_CLIENT_QUOTAS } from '../../../protocol/schema/49-alter-client-quotas.ts';
 import { alterClientQuotas as decide } from '../metadata/control/client-quota-control.ts';
 import { QuotaEntityType, quotaEntity, quotaEntityParts } from '../metadata/image/client-quotas.ts';
 import { handler } from './handler.ts';
+import { errorResult } from './shared/error-result.ts';
 
 export const alterClientQuotas = handler({
   api: ALTER_CLIENT_QUOTAS,
@@ -24,11 +25,7 @@ export const alterClientQuotas = handler({
       decide(state, { alterations, unknownHosts, validateOnly }),
     );
     return {
-      entries: altered.map(({ entity, error }) => ({
-        errorCode: error?.errorCode ?? ErrorCode.NONE,
-        errorMessage: error?.message ?? null,
-        entity: quotaEntityParts(entity),
-      })),
+      entries: altered.map(({ entity, error }) => ({ ...errorResult(error), entity: quotaEntityParts(entity) })),
     };
   },
 

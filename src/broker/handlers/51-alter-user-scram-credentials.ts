@@ -1,10 +1,10 @@
 /** AlterUserScramCredentials (KIP-554). */
 
-import { ErrorCode } from '../../../protocol/errors.ts';
 import { ALTER_USER_SCRAM_CREDENTIALS } from '../../../protocol/schema/51-alter-user-scram-credentials.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { alterScramCredentials as decide } from '../metadata/control/scram-control.ts';
 import { handler } from './handler.ts';
+import { errorResult } from './shared/error-result.ts';
 
 export const alterUserScramCredentials = handler({
   api: ALTER_USER_SCRAM_CREDENTIALS,
@@ -19,11 +19,7 @@ export const alterUserScramCredentials = handler({
   async handle(request, _context, broker) {
     const altered = await broker.controller.write((state) => decide(state, request));
     return {
-      results: altered.map(({ user, error }) => ({
-        user,
-        errorCode: error?.errorCode ?? ErrorCode.NONE,
-        errorMessage: error?.message ?? null,
-      })),
+      results: altered.map(({ user, error }) => ({ user, ...errorResult(error) })),
     };
   },
 

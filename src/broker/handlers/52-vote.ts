@@ -1,14 +1,13 @@
 /** Vote (KIP-595, KIP-853, KIP-996): a candidate requests a vote or a pre-vote. */
-import { ErrorCode } from '../../../protocol/errors.ts';
 import { VOTE } from '../../../protocol/schema/52-vote.ts';
 import { handler } from './handler.ts';
-import { metadataPartition, nodeEndpoints, partitionResponse } from './shared/quorum-messages.ts';
+import { electionResponse, metadataPartition } from './shared/quorum-messages.ts';
 
 export const vote = handler({
   api: VOTE,
   access: { cluster: 'CLUSTER_ACTION' },
 
-  async handle({ clusterId, voterId, topics }, { apiVersion, listenerName }, broker) {
+  async handle({ clusterId, voterId, topics }, context, broker) {
     const requested = metadataPartition(topics);
     const response = await broker.quorum.vote({
       clusterId,
@@ -19,10 +18,6 @@ export const vote = handler({
       lastOffsetEpoch: requested.lastOffsetEpoch,
       preVote: requested.preVote,
     });
-    return {
-      errorCode: ErrorCode.NONE,
-      topics: partitionResponse(response, { voteGranted: response.voteGranted }),
-      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
-    };
+    return electionResponse(response, { voteGranted: response.voteGranted }, context);
   },
 });

@@ -1,18 +1,17 @@
 /** EndQuorumEpoch (KIP-595): a leader resigns and proposes successors. */
-import { ErrorCode } from '../../../protocol/errors.ts';
 import { END_QUORUM_EPOCH } from '../../../protocol/schema/54-end-quorum-epoch.ts';
 import { NO_DIRECTORY } from '../raft/replica-key.ts';
 import { handler } from './handler.ts';
-import { metadataPartition, nodeEndpoints, partitionResponse } from './shared/quorum-messages.ts';
+import { electionResponse, metadataPartition } from './shared/quorum-messages.ts';
 
 export const endQuorumEpoch = handler({
   api: END_QUORUM_EPOCH,
   access: { cluster: 'CLUSTER_ACTION' },
 
-  async handle({ clusterId, topics, leaderEndpoints }, { apiVersion, listenerName }, broker) {
+  async handle({ clusterId, topics, leaderEndpoints }, context, broker) {
     const { leaderId, leaderEpoch, preferredSuccessors, preferredCandidates } = metadataPartition(topics);
     const candidates =
-      apiVersion < 1
+      context.apiVersion < 1
         ? preferredSuccessors.map((id) => ({ id, directoryId: NO_DIRECTORY }))
         : preferredCandidates.map((each) => ({ id: each.candidateId, directoryId: each.candidateDirectoryId }));
     const response = await broker.quorum.endQuorumEpoch({
@@ -22,10 +21,6 @@ export const endQuorumEpoch = handler({
       preferredCandidates: candidates,
       leaderEndpoints,
     });
-    return {
-      errorCode: ErrorCode.NONE,
-      topics: partitionResponse(response, {}),
-      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
-    };
+    return electionResponse(response, {}, context);
   },
 });

@@ -34,3 +34,16 @@ export function namedOrRequester(
 ): string {
   return named.name ? principalName({ type: named.type ?? '', name: named.name }) : principalName(principal);
 }
+
+const FIRST_VERSION_WITH_REQUESTER = 3;
+
+/** A token's owner and requester, as CreateDelegationToken and DescribeDelegationToken return them. */
+export function tokenPrincipals(owner: string, requester: string, { apiVersion }: RequestContext) {
+  if (apiVersion < FIRST_VERSION_WITH_REQUESTER) return wirePrincipal(owner);
+  const { principalType, principalName: name } = wirePrincipal(requester);
+  return {
+    ...wirePrincipal(owner),
+    tokenRequesterPrincipalType: principalType,
+    tokenRequesterPrincipalName: name,
+  };
+}

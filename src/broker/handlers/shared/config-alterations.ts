@@ -23,6 +23,7 @@ import { checkConfigAccess, mayDoToCluster, mayDoToTopic } from '../access/acces
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 import { matcherFor } from './client-patterns.ts';
+import { errorResult } from './error-result.ts';
 
 interface Resource {
   readonly resourceType: number;
@@ -76,11 +77,12 @@ export async function alterResources<R extends Resource>(
     else if (resource.resourceType === ConfigResourceType.BROKER && broker.listenerType === 'broker') {
       // Validate locally, because the controller does not know this broker's other configs.
       const [checked] = alteration.check(resource).response;
-      const failure = checked?.error ?? (await listenerFailure(resource, broker));
+      const failure = checked?.error ?? (await checkListeners(resource, broker).then(() => null, toKafkaError));
       if (failure !== null) settled.set(resource, failure);
     } else if (resource.resourceType === ConfigResourceType.CLIENT_METRICS) {
-      const failure = await patternFailure(resource, matcherFor(broker, context, 'java'));
-      if (failure !== null) settled.set(resource, failure);
+      await checkPatterns(resource, matcherFor(broker, context, 'java')).catch((failure: unknown) =>
+        settled.set(resource, toKafkaError(failure)),
+      );
     }
   }
 
@@ -95,12 +97,7 @@ export async function alterResources<R extends Resource>(
   return Array.from(responded.values(), (resource) => {
     const error = settled.has(resource) ? settled.get(resource)! : (responses.get(key(resource)) ?? null);
     const { resourceType, resourceName } = resource;
-    return {
-      resourceType,
-      resourceName,
-      errorCode: error?.errorCode ?? ErrorCode.NONE,
-      errorMessage: error?.message ?? null,
-    };
+    return { resourceType, resourceName, ...errorResult(error) };
   });
 }
 
@@ -115,39 +112,23 @@ export async function alteredByController(
   });
 }
 
-export function failedResources(
-  resources: readonly { readonly resourceType: number; readonly resourceName: string }[],
-  { errorCode, message }: KafkaError,
-) {
-  return resources.map(({ resourceType, resourceName }) => ({
-    resourceType,
-    resourceName,
-    errorCode,
-    errorMessage: message,
-  }));
+export function failedResources(resources: readonly Resource[], error: KafkaError) {
+  return resources.map(({ resourceType, resourceName }) => ({ resourceType, resourceName, ...errorResult(error) }));
 }
 
-/** Validates the patterns of a client metrics subscription. Returns the error, or null if they are valid. */
-async function patternFailure({ configs }: Resource, match: PatternMatcher): Promise<KafkaError | null> {
-  try {
-    for (const { name, value, configOperation = AlterConfigOp.SET } of configs) {
-      if (name === 'match' && configOperation === AlterConfigOp.SET) await validateMatchPatterns(value ?? '', match);
-    }
-    return null;
-  } catch (failure) {
-    return toKafkaError(failure);
+/** Validates the patterns of a client metrics subscription. */
+async function checkPatterns({ configs }: Resource, match: PatternMatcher): Promise<void> {
+  for (const { name, value, configOperation = AlterConfigOp.SET } of configs) {
+    if (name === 'match' && configOperation === AlterConfigOp.SET) await validateMatchPatterns(value ?? '', match);
   }
 }
 
-/**
- * Validates the listener certificates and keys in a broker's configs. Returns the error, or null if they are usable.
- */
-async function listenerFailure(
+/** Validates the listener certificates and keys in a broker's configs. */
+async function checkListeners(
   { resourceName, configs }: Resource,
   broker: Pick<BrokerContext, 'checkListenerConfigs'>,
-): Promise<KafkaError | null> {
-  if (resourceName === '') return null;
-  if (!configs.some(({ name }) => LISTENER_SSL.test(name))) return null;
+): Promise<void> {
+  if (resourceName === '' || !configs.some(({ name }) => LISTENER_SSL.test(name))) return;
   const changes = new Map(
     configs
       .filter(({ configOperation = AlterConfigOp.SET }) => SETTING.has(configOperation))
@@ -157,12 +138,7 @@ async function listenerFailure(
       ),
   );
   const replacesAll = configs.every(({ configOperation }) => configOperation === undefined);
-  try {
-    await broker.checkListenerConfigs({ changes, replacesAll });
-    return null;
-  } catch (failure) {
-    return toKafkaError(failure);
-  }
+  await broker.checkListenerConfigs({ changes, replacesAll });
 }
 
 /**

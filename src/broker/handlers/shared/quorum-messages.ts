@@ -2,10 +2,12 @@
  * Helpers shared by the KRaft quorum APIs. Each request to these APIs refers to a single partition, and each response
  * identifies the current quorum leader.
  */
+
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import type { LeaderView } from '../../raft/messages.ts';
 import { METADATA_TOPIC_ID } from '../../raft/raft-log.ts';
+import type { RequestContext } from '../request-context.ts';
 
 interface TopicLike<P> {
   readonly topicName?: string;
@@ -46,8 +48,17 @@ export function nodeEndpoints(
     .map(({ host, port }) => ({ nodeId: leaderId, host, port }));
 }
 
-/** Builds the partition entry for a Vote, BeginQuorumEpoch or EndQuorumEpoch response. */
-export function partitionResponse<T extends object>({ error, leaderId, leaderEpoch }: LeaderView, rest: T) {
+/** Builds a Vote, BeginQuorumEpoch or EndQuorumEpoch response. `rest` is added to its partition. */
+export function electionResponse<T extends object>(
+  view: LeaderView,
+  rest: T,
+  { apiVersion, listenerName }: RequestContext,
+) {
+  const { error, leaderId, leaderEpoch } = view;
   const partition = { partitionIndex: 0, errorCode: ErrorCode[error], leaderId, leaderEpoch, ...rest };
-  return [{ topicName: METADATA_TOPIC, partitions: [partition] }];
+  return {
+    errorCode: ErrorCode.NONE,
+    topics: [{ topicName: METADATA_TOPIC, partitions: [partition] }],
+    ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(view, listenerName) }),
+  };
 }
