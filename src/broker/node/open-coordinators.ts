@@ -10,7 +10,6 @@ import { Coordinators, type CoordinatorTopic } from '../coordinator/coordinators
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import { LostOffsets } from '../coordinator/lost-offsets.ts';
 import { ClusterPersister } from '../coordinator/share/cluster-persister.ts';
-import type { Persister } from '../coordinator/share/persister.ts';
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
 import type { SendToBroker } from '../coordinator/share/state-requests.ts';
 import { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
@@ -21,8 +20,6 @@ import {
   shareStateTopic,
   transactionTopic,
 } from '../effective-config/coordinator-topics.ts';
-import type { SharePositions } from '../handlers/context.ts';
-import type { TransactionalWrites } from '../log/admission/transactional-writes.ts';
 import { TRANSACTION_VERSION } from '../metadata/features.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -35,36 +32,10 @@ import type { BrokerPorts } from '../ports.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import { openScheduler } from './open-scheduler.ts';
 
-export interface OpenCoordinators extends ReturnType<typeof openScheduler> {
-  readonly groups: GroupCoordinator;
-  readonly transactions: TransactionCoordinator;
-  readonly shareStates: ShareCoordinator;
-  readonly shareWriteTimes: TimeHistogram;
-  /** The client for the share coordinators on all brokers. */
-  readonly persister: Persister;
-  readonly sharePositions: SharePositions;
-  readonly coordinators: Coordinators;
-  readonly transactionalWrites: TransactionalWrites;
-  readonly verifications: VerificationStats;
-  /**
-   * Aborts pending requests to other coordinators, namely transaction verifications and retried writes of share state.
-   * Call this on shutdown.
-   */
-  readonly abortCoordinatorRequests: () => void;
-}
-
 interface Dependencies {
   readonly brokerClient: BrokerClient;
   readonly producerIds: ProducerIds;
   readonly createInternalTopic: (name: string) => Promise<void>;
-}
-
-/** What every coordinator is built from. */
-interface CoordinatorParts {
-  readonly ports: BrokerPorts;
-  readonly image: () => MetadataImage;
-  readonly writer: CoordinatorPartitions;
-  readonly lostOffsets: LostOffsets;
 }
 
 /** Creates the broker's coordinators. Each serves the partitions of its internal topic that this broker leads. */
@@ -73,8 +44,8 @@ export function openCoordinators(
   metadata: MetadataNode,
   replicas: ReplicaManager,
   { brokerClient, producerIds, createInternalTopic }: Dependencies,
-): OpenCoordinators {
-  const { config, loggers, clock } = ports;
+) {
+  const { config, view, loggers, clock, expiryClock, timeBudget, limits } = ports;
   const image = () => metadata.image();
 
   const verifications = new VerificationStats();
@@ -90,13 +61,30 @@ export function openCoordinators(
     send,
     incidents: ports.incidents,
     logger: loggers.named('samsa.broker'),
-    isMirror: (topic) => ports.view.logConfig(topic).mirror !== null,
+    isMirror: (topic) => view.logConfig(topic).mirror !== null,
   });
-  const parts = { ports, image, writer, lostOffsets };
+  const optionsFor = (topic: CoordinatorTopic, name: string) => ({
+    clock,
+    timeBudget,
+    image,
+    writer,
+    logger: loggers.named(`samsa.coordinator.${name}`),
+    numPartitions: () => partitionCount(image(), topic),
+  });
+  const ofClientState = {
+    expiryClock,
+    maxStateBytes: () => view.current().samsaCoordinatorMaxStateBytes ?? heapLimitBytes() / 4,
+    readsAtOnce: !hasSafeguard(config, 'coordinator-reads'),
+  };
 
   const ofShares = shareStateTopic(config);
   const shareWriteTimes = new TimeHistogram();
-  const shareStates = createShareCoordinator(parts, ofShares, shareWriteTimes);
+  const shareStates = new ShareCoordinator({
+    ...optionsFor(ofShares, 'share'),
+    config,
+    lostOffsets,
+    onWritten: (durationMs) => shareWriteTimes.took(durationMs),
+  });
 
   // The persister precedes the group coordinator, which uses it to initialize and delete the state of share groups.
   const persister = new ClusterPersister({
@@ -107,11 +95,32 @@ export function openCoordinators(
   });
 
   const ofGroups = offsetsTopic(config);
-  const groups = createGroupCoordinator(parts, ofGroups, persister);
+  const configsOf = (groupId: string) => image().configs(ConfigResourceType.GROUP, groupId);
+  const groups = new GroupCoordinator({
+    ...optionsFor(ofGroups, 'group'),
+    ...ofClientState,
+    grace: ports.memberGrace,
+    random: ports.random,
+    persister,
+    lostOffsets,
+    config: groupCoordinatorConfig(config, {
+      groupNumber: (groupId, name) => groupNumber(view.current().settings, configsOf(groupId), name),
+      rackAwareTags: (groupId) => rackAwareTags(view.current().settings, configsOf(groupId)),
+    }),
+  });
+  limits.watch('groups', () => groups.usage('groups'));
+  limits.watch('offsets', () => groups.usage('offsets'));
 
   const ofTransactions = transactionTopic(config);
-  const transactions = createTransactionCoordinator(parts, ofTransactions, brokerClient, producerIds);
-  watchStateLimits(ports, groups, transactions);
+  const transactions = new TransactionCoordinator({
+    ...optionsFor(ofTransactions, 'transaction'),
+    ...ofClientState,
+    config,
+    producerIds,
+    transactionVersion: () => image().features.get(TRANSACTION_VERSION) ?? 0,
+    markers: markerChannel(brokerClient, image),
+  });
+  limits.watch('transactional-ids', () => transactions.usage());
 
   const ofScheduler = scheduledMessagesTopic(config);
   const scheduling = openScheduler(ports, {
@@ -132,6 +141,7 @@ export function openCoordinators(
   ];
   const coordinators = new Coordinators(registered, loggers.named('samsa.coordinator'));
 
+  /** Call this on shutdown, to abort transaction verifications and retried writes of share state. */
   const abortCoordinatorRequests = (): void => {
     stopping.abort(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping'));
     persister.stopRetrying();
@@ -153,93 +163,7 @@ export function openCoordinators(
   };
 }
 
-function createShareCoordinator(
-  { ports, image, writer, lostOffsets }: CoordinatorParts,
-  topic: CoordinatorTopic,
-  shareWriteTimes: TimeHistogram,
-): ShareCoordinator {
-  const { config, loggers, clock, timeBudget } = ports;
-  return new ShareCoordinator({
-    clock,
-    timeBudget,
-    image,
-    writer,
-    lostOffsets,
-    logger: loggers.named('samsa.coordinator.share'),
-    config,
-    numPartitions: () => partitionCount(image(), topic),
-    onWritten: (durationMs) => shareWriteTimes.took(durationMs),
-  });
-}
-
-function createGroupCoordinator(
-  { ports, image, writer, lostOffsets }: CoordinatorParts,
-  topic: CoordinatorTopic,
-  persister: Persister,
-): GroupCoordinator {
-  const { config, view, loggers, clock, expiryClock, timeBudget, random } = ports;
-  const configsOf = (groupId: string) => image().configs(ConfigResourceType.GROUP, groupId);
-
-  return new GroupCoordinator({
-    grace: ports.memberGrace,
-    clock,
-    expiryClock,
-    timeBudget,
-    image,
-    random,
-    writer,
-    persister,
-    lostOffsets,
-    maxStateBytes: () => maxStateBytes(ports),
-    readsAtOnce: !hasSafeguard(config, 'coordinator-reads'),
-    logger: loggers.named('samsa.coordinator.group'),
-    config: groupCoordinatorConfig(config, {
-      groupNumber: (groupId, name) => groupNumber(view.current().settings, configsOf(groupId), name),
-      rackAwareTags: (groupId) => rackAwareTags(view.current().settings, configsOf(groupId)),
-    }),
-    numPartitions: () => partitionCount(image(), topic),
-  });
-}
-
-function createTransactionCoordinator(
-  { ports, image, writer }: CoordinatorParts,
-  topic: CoordinatorTopic,
-  brokerClient: BrokerClient,
-  producerIds: ProducerIds,
-): TransactionCoordinator {
-  const { config, loggers, clock, expiryClock, timeBudget } = ports;
-  return new TransactionCoordinator({
-    clock,
-    expiryClock,
-    timeBudget,
-    image,
-    writer,
-    producerIds,
-    maxStateBytes: () => maxStateBytes(ports),
-    readsAtOnce: !hasSafeguard(config, 'coordinator-reads'),
-    logger: loggers.named('samsa.coordinator.transaction'),
-    config,
-    numPartitions: () => partitionCount(image(), topic),
-    transactionVersion: () => image().features.get(TRANSACTION_VERSION) ?? 0,
-    markers: markerChannel(brokerClient, image),
-  });
-}
-
-function watchStateLimits(
-  { limits }: BrokerPorts,
-  groups: GroupCoordinator,
-  transactions: TransactionCoordinator,
-): void {
-  limits.watch('groups', () => groups.usage('groups'));
-  limits.watch('offsets', () => groups.usage('offsets'));
-  limits.watch('transactional-ids', () => transactions.usage());
-}
-
 /** The topic's actual partition count, or the configured count until the topic is created. */
 function partitionCount(image: MetadataImage, { name, numPartitions }: CoordinatorTopic): number {
   return image.topicsByName.get(name)?.partitions.size ?? numPartitions;
-}
-
-function maxStateBytes({ view }: BrokerPorts): number {
-  return view.current().samsaCoordinatorMaxStateBytes ?? heapLimitBytes() / 4;
 }
