@@ -124,13 +124,26 @@ export class ImageBuilder {
       case 'RemoveUserScramCredentialRecord':
         this.#scramCredentials.delete(scramKey(record.value.mechanism, record.value.name));
         break;
+      case 'AccessControlEntryRecord':
+        this.#kept.set(keptKey('acl', record.value.id), record);
+        break;
+      case 'RemoveAccessControlEntryRecord':
+        this.#kept.delete(keptKey('acl', record.value.id));
+        break;
+      case 'DelegationTokenRecord':
+        this.#kept.set(keptKey('token', record.value.tokenId), record);
+        break;
+      case 'RemoveDelegationTokenRecord':
+        this.#kept.delete(keptKey('token', record.value.tokenId));
+        break;
+      case 'ZkMigrationStateRecord':
+        this.#kept.set('zk-migration', record);
+        break;
       case 'NoOpRecord':
       case 'BeginTransactionRecord':
       case 'EndTransactionRecord':
       case 'AbortTransactionRecord':
         break;
-      default:
-        this.#keep(record);
     }
   }
 
@@ -243,13 +256,6 @@ export class ImageBuilder {
       features: value.features,
     });
   }
-
-  #keep(record: MetadataRecord): void {
-    const identity = keptIdentity(record);
-    if (identity === undefined) return;
-    if (identity.removes) this.#kept.delete(identity.key);
-    else this.#kept.set(identity.key, record);
-  }
 }
 
 /** Tracks changes to a map without mutating it. */
@@ -323,36 +329,7 @@ function changesBetween<K, V>(from: ReadonlyMap<K, V>, to: ReadonlyMap<K, V>): R
   return changes;
 }
 
-// The key of a record that the image stores without interpreting it. A later record with the same key replaces or
-// removes it.
-
-interface KeptIdentity {
-  readonly key: string;
-  /** Whether the record removes the entry. */
-  readonly removes: boolean;
-}
-
-/**
- * Returns the key under which the image stores a record uninterpreted, or undefined if the record is not stored that
- * way.
- */
-function keptIdentity(record: MetadataRecord): KeptIdentity | undefined {
-  switch (record.type) {
-    case 'AccessControlEntryRecord':
-      return { key: identity('acl', record.value.id), removes: false };
-    case 'RemoveAccessControlEntryRecord':
-      return { key: identity('acl', record.value.id), removes: true };
-    case 'DelegationTokenRecord':
-      return { key: identity('token', record.value.tokenId), removes: false };
-    case 'RemoveDelegationTokenRecord':
-      return { key: identity('token', record.value.tokenId), removes: true };
-    case 'ZkMigrationStateRecord':
-      return { key: 'zk-migration', removes: false };
-    default:
-      return undefined;
-  }
-}
-
-function identity(kind: string, ...parts: (string | number)[]): string {
-  return textKey(`${kind}:${JSON.stringify(parts)}`);
+/** The key of a record that the image stores without interpreting it. */
+function keptKey(kind: 'acl' | 'token', id: string): string {
+  return textKey(`${kind}:${JSON.stringify([id])}`);
 }
