@@ -111,11 +111,7 @@ type AclEntry = readonly [id: string, acl: Acl];
  */
 function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly AclEntry[] {
   const indexBy = (field: 'principal' | 'resourceName') => {
-    const index = new Map<string, AclEntry[]>();
-    for (const entry of all) {
-      const key = textKey(entry[1][field]);
-      if (index.get(key)?.push(entry) === undefined) index.set(key, [entry]);
-    }
+    const index = Map.groupBy(all, ([, acl]) => textKey(acl[field]));
     return (value: string | null) => (value === null ? all : (index.get(textKey(value)) ?? []));
   };
   const withPrincipal = indexBy('principal');

@@ -69,24 +69,16 @@ function alterAll<R extends Resource>(
   validateOnly: boolean,
   alter: (resource: R) => MetadataRecord[],
 ): Decision<AlteredConfigs[]> {
-  const times = new Map<string, number>();
-  for (const { resourceType, resourceName } of resources) {
-    const key = configKey(resourceType, resourceName);
-    times.set(key, (times.get(key) ?? 0) + 1);
-  }
+  const listed = Map.groupBy(resources, ({ resourceType, resourceName }) => configKey(resourceType, resourceName));
 
   const records: MetadataRecord[] = [];
   const response: AlteredConfigs[] = [];
-  for (const resource of resources) {
+  for (const entries of listed.values()) {
+    const resource = entries[0]!;
     const { resourceType, resourceName } = resource;
-    const key = configKey(resourceType, resourceName);
-    const count = times.get(key)!;
-    if (count === 0) continue;
 
     let error: KafkaError | null = null;
-    if (count > 1) {
-      // Report only one error per duplicated resource.
-      times.set(key, 0);
+    if (entries.length > 1) {
       error = new KafkaError(
         'INVALID_REQUEST',
         `The request lists '${abridged(resource.resourceName)}' more than once. Put all of its changes in one entry.`,

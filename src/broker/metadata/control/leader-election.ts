@@ -6,7 +6,6 @@
 import { ElectionType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { abridged } from '../../../common/text/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
@@ -20,7 +19,7 @@ import {
 } from './decision.ts';
 import { partitionsWhere, partitionsWithoutLeader, type TopicPartitionRegistration } from './leader-and-isr.ts';
 import { partitionChange } from './partition-change.ts';
-import { partitionSituation } from './partition-situation.ts';
+import { partitionSituation, requestedPartition } from './partition-situation.ts';
 import { uncleanElectionEnabled } from './topic-configs.ts';
 
 /** The maximum number of leader elections in one periodic round. It matches Kafka's `MAX_ELECTIONS_PER_IMBALANCE`. */
@@ -132,18 +131,10 @@ function elect(
   partitionIndex: number,
   choose: UncleanLeaderChoice | undefined,
 ): MetadataRecord | KafkaError {
-  const topic = state.topicsByName.get(topicName);
-  if (topic === undefined) {
-    return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${abridged(topicName)}' does not exist.`);
-  }
+  const found = requestedPartition(state, topicName, partitionIndex);
+  if (found instanceof KafkaError) return found;
+  const { topic, partition } = found;
   const where = partitionName({ topic: topicName, partition: partitionIndex });
-  const partition = topic.partitions.get(partitionIndex);
-  if (partition === undefined) {
-    return new KafkaError(
-      'UNKNOWN_TOPIC_OR_PARTITION',
-      `Partition ${where} does not exist: the topic has partitions 0 to ${topic.partitions.size - 1}.`,
-    );
-  }
   const isPreferred = electionType === ElectionType.PREFERRED;
   if (isPreferred ? partition.leader === partition.replicas[0] : partition.leader !== NO_LEADER) {
     return new KafkaError('ELECTION_NOT_NEEDED', `Broker ${partition.leader} already leads ${where}.`);

@@ -2,6 +2,9 @@
  * Collects the inputs needed to compute a partition's next state: which replicas may become the leader, and the topic's
  * configs.
  */
+
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { abridged } from '../../../common/text/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { METADATA_VERSION } from '../features.ts';
 import { hasOnlineDirectory, type MetadataImage, type PartitionRegistration, type TopicImage } from '../image/image.ts';
@@ -46,4 +49,20 @@ export function isActive(state: MetadataImage, brokerId: number): boolean {
 export function hasDirectory(state: MetadataImage, replica: number, partition: PartitionRegistration): boolean {
   const broker = state.brokers.get(replica);
   return broker !== undefined && hasOnlineDirectory(broker, partition);
+}
+
+/** Looks up a partition that a request names, or returns the error for it. */
+export function requestedPartition(state: MetadataImage, name: string, index: number) {
+  const topic = state.topicsByName.get(name);
+  if (topic === undefined) {
+    return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${abridged(name)}' does not exist.`);
+  }
+  const partition = topic.partitions.get(index);
+  if (partition === undefined) {
+    return new KafkaError(
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      `Partition ${name}-${index} does not exist: the topic has partitions 0 to ${topic.partitions.size - 1}.`,
+    );
+  }
+  return { topic, partition };
 }

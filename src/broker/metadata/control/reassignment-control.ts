@@ -1,7 +1,6 @@
 /** AlterPartitionReassignments (KIP-455, KIP-860): starts or cancels partition reassignments. */
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import { abridged } from '../../../common/text/wording.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
@@ -9,7 +8,7 @@ import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 import { DirectoryPlacement } from './directory-placement.ts';
 import { checkAssignment, invalidAssignment } from './manual-assignment.ts';
 import { type PartitionSituation, partitionChange, type RemovalCheck } from './partition-change.ts';
-import { partitionSituation } from './partition-situation.ts';
+import { partitionSituation, requestedPartition } from './partition-situation.ts';
 import { isReassigning, reassignment, revertedReassignment } from './reassignment.ts';
 import { uncleanElectionEnabled } from './topic-configs.ts';
 
@@ -44,7 +43,9 @@ export function alterReassignments(
       checkUserRecords(records);
 
       try {
-        const { topic, partition } = find(state, name, partitionIndex);
+        const found = requestedPartition(state, name, partitionIndex);
+        if (found instanceof KafkaError) throw found;
+        const { topic, partition } = found;
         if (changed.has(partition)) {
           const message = `The request lists ${name}-${partitionIndex} more than once. List each partition once.`;
           throw new KafkaError('INVALID_REQUEST', message);
@@ -102,21 +103,6 @@ export function ongoingReassignments(
       }),
     }))
     .filter(({ partitions }) => partitions.length > 0);
-}
-
-function find(state: MetadataImage, name: string, index: number) {
-  const topic = state.topicsByName.get(name);
-  if (topic === undefined) {
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${abridged(name)}' does not exist.`);
-  }
-  const partition = topic.partitions.get(index);
-  if (partition === undefined) {
-    throw new KafkaError(
-      'UNKNOWN_TOPIC_OR_PARTITION',
-      `Partition ${name}-${index} does not exist: the topic has partitions 0 to ${topic.partitions.size - 1}.`,
-    );
-  }
-  return { topic, partition };
 }
 
 function cancelled(

@@ -3,7 +3,7 @@
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { invalidTopicName } from '../../../../protocol/topic-name.ts';
-import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { METADATA_TOPIC, partitionName } from '../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
@@ -25,7 +25,7 @@ import { DirectoryPlacement } from './directory-placement.ts';
 import { checkAssignment, invalidAssignment } from './manual-assignment.ts';
 import { isActive } from './partition-situation.ts';
 import { placeReplicas, replicasByDefault } from './replica-placement.ts';
-import { CaseTwins, CollidingNames, isMetadataTopic } from './topic-names.ts';
+import { CaseTwins, CollidingNames } from './topic-names.ts';
 
 /** The limit of most file systems. */
 const MAX_FILE_NAME_LENGTH = 255;
@@ -119,7 +119,7 @@ function checkPartitionCount(topics: readonly CreatableTopic[], { numPartitions:
 }
 
 function checkNewTopicName(state: MetadataImage, name: string, existing: CollidingNames): void {
-  if (isMetadataTopic(name)) {
+  if (name === METADATA_TOPIC) {
     throw new KafkaError(
       'INVALID_REQUEST',
       `The name ${name} is reserved for the cluster's metadata log. Choose another name.`,

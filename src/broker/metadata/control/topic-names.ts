@@ -67,7 +67,3 @@ export class CaseTwins {
     );
   }
 }
-
-export function isMetadataTopic(name: string): boolean {
-  return name === METADATA_TOPIC;
-}

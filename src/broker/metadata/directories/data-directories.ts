@@ -133,7 +133,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
 }
 
 /** The meta.properties of each directory that has one, by path. */
-function readFormatted(fs: FileSystem, paths: readonly string[]): Map<string, MetaProperties> {
+export function readFormatted(fs: FileSystem, paths: readonly string[]): Map<string, MetaProperties> {
   const found = new Map<string, MetaProperties>();
   for (const path of paths) {
     const properties = readMetaProperties(fs, path);

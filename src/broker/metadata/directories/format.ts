@@ -9,9 +9,9 @@ import type { ScramUpsertion } from '../controller-requests.ts';
 import { KRAFT_VERSION, METADATA_VERSION } from '../features.ts';
 import { emptyImage, makeImage } from '../image/image.ts';
 import { FeatureLevelError, metadataVersionName, newClusterFeatures } from '../releases.ts';
-import { agreedClusterId, type DataDirectoriesOptions } from './data-directories.ts';
+import { agreedClusterId, type DataDirectoriesOptions, readFormatted } from './data-directories.ts';
 import { removeLeftovers } from './leftovers.ts';
-import { DirectoryError, type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.ts';
+import { DirectoryError, writeMetaProperties } from './meta-properties.ts';
 import { checkMetadataLog } from './metadata-log-check.ts';
 import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
 
@@ -42,11 +42,7 @@ export async function formatDirectories(options: FormatOptions): Promise<string[
   const { fs, metadataLogDir, nodeId, quorum, random } = options;
   const paths = [...new Set([metadataLogDir, ...options.logDirs])];
 
-  const found = new Map<string, MetaProperties>();
-  for (const path of paths) {
-    const properties = readMetaProperties(fs, path);
-    if (properties !== undefined) found.set(path, properties);
-  }
+  const found = readFormatted(fs, paths);
 
   const clusterId = agreedClusterId(options, found) ?? options.newClusterId ?? randomUuid(random);
   const [formatted] = found.keys();
