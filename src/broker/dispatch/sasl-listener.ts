@@ -49,16 +49,14 @@ interface SaslListenerOptions {
   readonly logger: Logger;
 }
 
-export interface SaslListenersOptions extends Omit<SaslListenerOptions, 'name' | 'mechanisms' | 'dispatcher'> {
+export interface SaslListenersOptions extends Omit<SaslListenerOptions, 'name' | 'mechanisms'> {
   readonly listeners: readonly ListenerConfig[];
-  dispatcherOf(listener: string): SaslListenerOptions['dispatcher'];
   readonly credentials: MetadataCredentialsOptions;
   readonly stopping: AbortSignal;
 }
 
 export function saslListeners({
   listeners,
-  dispatcherOf,
   credentials,
   stopping,
   ...shared
@@ -81,7 +79,7 @@ export function saslListeners({
       );
     }
     const mechanisms = enabledMechanisms(sasl.mechanisms, ports);
-    withSasl.set(name, new SaslListener({ name, mechanisms, dispatcher: dispatcherOf(name), ...shared }));
+    withSasl.set(name, new SaslListener({ name, mechanisms, ...shared }));
   }
   return withSasl;
 }

@@ -147,8 +147,8 @@ export class MetadataNode {
    * accepts requests from other nodes; `ready` may be unable to resolve until it has handled some of them.
    */
   static async open(options: MetadataNodeOptions): Promise<MetadataNode> {
-    const { nodeId, fs, random, metadataLogDir, quorum } = options;
-    const { controllerEndpoints: own = [] } = options;
+    const { nodeId, fs, clock, random, logger, metadataLogDir, quorum, onFatal } = options;
+    const { controllerEndpoints: own = [], openLog = openRaftLog, logSegments: segments } = options;
     const [endpoint = DEFAULT_CONTROLLER_ENDPOINT] = own;
 
     const { clusterId, directoryIds } = await openDataDirectories({ ...options, controllerEndpoint: endpoint });
@@ -166,18 +166,22 @@ export class MetadataNode {
     const catchUp = await CatchUp.open(fs, directory, nodeId, voterIds);
 
     const committedBeforeStart = committedOffset(fs, options.logDirs);
-    const log = await openMetadataLog(options, directory, committedBeforeStart);
+    const opened = openLog({ directory, fs, clock, random, logger, segments, committedOffset: committedBeforeStart });
+    const log = await readingFrom(directory, opened);
     const storage = { directory, log, snapshots, catchUp, committedBeforeStart };
-    await readingFrom(directory, removeCorruptSnapshots(storage, fs, options.logger)).catch(async (failure) => {
+    await readingFrom(directory, removeCorruptSnapshots(storage, fs, logger)).catch(async (failure) => {
       await log.close().catch(() => {});
       throw failure;
     });
 
     // Raft needs the listener, and the controller and the snapshot generator need Raft, so they are connected last.
     const local = { id: nodeId, directoryId: directoryIds.get(metadataLogDir)! };
-    const listener = createListener(options, clusterId);
+    const bootstrap = () => readBootstrap(fs, metadataLogDir);
+    const listener = new QuorumListener({ clusterId, logger, bootstrap, onFatal });
     const raft = await openRaft(options, { clusterId, local, endpoint, staticVoters }, storage, listener);
-    const generator = createSnapshotGenerator(options, raft, storage);
+    const config = options.snapshotConfig ?? defaultSnapshotConfig;
+    const generator = new SnapshotGenerator({ raft, log, snapshots, clock, logger, config });
+    generator.isNeededBefore = () => options.isBroker === true;
     const controller = createController(options, raft, listener.loader);
     listener.connect({ raft, controller, generator });
 
@@ -330,27 +334,6 @@ function staticVotersOf(
   return wasSoleVoter ? [voterAt({ id: nodeId, directoryId: NO_DIRECTORY }, endpoint)] : configured;
 }
 
-function openMetadataLog(
-  options: MetadataNodeOptions,
-  directory: string,
-  committedBeforeStart: number,
-): Promise<RaftLog> {
-  const { fs, clock, random, logger, logSegments: segments } = options;
-  const openLog = options.openLog ?? openRaftLog;
-  const opened = openLog({ directory, fs, clock, random, logger, segments, committedOffset: committedBeforeStart });
-  return readingFrom(directory, opened);
-}
-
-function createListener(options: MetadataNodeOptions, clusterId: string): QuorumListener {
-  const { fs, logger, metadataLogDir } = options;
-  return new QuorumListener({
-    clusterId,
-    logger,
-    bootstrap: () => readBootstrap(fs, metadataLogDir),
-    onFatal: options.onFatal,
-  });
-}
-
 function openRaft(
   options: MetadataNodeOptions,
   { clusterId, local, endpoint, staticVoters }: Membership,
@@ -380,24 +363,6 @@ function openRaft(
     onFailure: (failure) => listener.fail(failure),
   });
   return readingFrom(directory, opened);
-}
-
-function createSnapshotGenerator(
-  options: MetadataNodeOptions,
-  raft: KRaftNode,
-  { log, snapshots }: RaftStorage,
-): SnapshotGenerator {
-  const { clock, logger } = options;
-  const generator = new SnapshotGenerator({
-    raft,
-    log,
-    snapshots,
-    clock,
-    logger,
-    config: options.snapshotConfig ?? defaultSnapshotConfig,
-  });
-  generator.isNeededBefore = () => options.isBroker === true;
-  return generator;
 }
 
 function createController(options: MetadataNodeOptions, raft: KRaftNode, loader: MetadataLoader): QuorumController {

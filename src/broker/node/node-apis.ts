@@ -158,7 +158,7 @@ async function withAuthentication(
     clock,
     credentials,
     stopping,
-    dispatcherOf: () => dispatcher,
+    dispatcher,
     listeners: config.listeners.filter(({ name }) => ofControllers.has(name) === (kind === 'controller')),
     failureDelayMs: config.connectionFailedAuthenticationDelayMs,
     closesDeletedUsers: hasSafeguard(config, 'deleted-users'),

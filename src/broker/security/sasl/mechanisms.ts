@@ -74,13 +74,8 @@ export function enabledMechanisms(
 
 /** Creates one HTTP authenticator for each `Authorization` scheme that these mechanisms support. */
 export function httpLogins(configs: readonly SaslMechanismConfig[], ports: MechanismPorts): HttpLogins[] {
-  const schemeOf = ({ name }: SaslMechanismConfig) => mechanisms[name].overHttp;
-  return Array.from(new Set(configs.map(schemeOf)), (open) =>
-    open(
-      configs.filter((each) => schemeOf(each) === open),
-      ports,
-    ),
-  );
+  const byScheme = Map.groupBy(configs, ({ name }) => mechanisms[name].overHttp);
+  return Array.from(byScheme, ([open, ofScheme]) => open(ofScheme, ports));
 }
 
 const SALT_BYTES = 16;
