@@ -192,11 +192,19 @@ describe('framings', () => {
       const produce = ['produce', 't', '--json', '--plain-schema', ...schema];
 
       expect((await cli(broker.port, produce, { stdin: lines })).stderr).toContain(`add --framing ${framing}`);
-      await samsa(['schema', 'use', 't', ...schema]);
-      const withSaved = await cli(broker.port, ['produce', 't', '--json', '--schema', 't-value'], { stdin: lines });
+      await broker.createTopic('u');
+      await samsa(['schema', 'use', 'u', ...schema]);
+      const withSaved = await cli(broker.port, ['produce', 'u', '--json', '--schema', 'u-value'], { stdin: lines });
       expect(withSaved.stderr).toContain(`add --framing ${framing}`);
 
       await samsa([...produce, '--framing', framing], lines);
+      expect(await stored('t')).toEqual([framed, framed]);
+    });
+
+    test('is saved with the schema if the records of the topic have it', async () => {
+      await broker.produce('t', { value: framed });
+      expect(await samsa(['schema', 'use', 't', ...schema])).toContain(framing);
+      await samsa(['produce', 't', '--schema', 't-value'], json);
       expect(await stored('t')).toEqual([framed, framed]);
     });
 
