@@ -1,16 +1,12 @@
-import type { WebSocket } from 'ws';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Delivery, Outcome, SettleOptions } from '../../../client/share/lock.ts';
 import type { ShareConsumer } from '../../../client/share/share-consumer.ts';
-import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
-import type { ValueFormat } from '../../records/json/json-values.ts';
 import { mapInSlices } from '../../records/json/sliced-json.ts';
 import { converted, messageText } from '../../records/messages/message-texts.ts';
-import type { HttpContext } from '../context.ts';
-import type { MessageMemory } from '../messages/message-memory.ts';
 import { handlerError, outcome, receipt, releaseDelayMs } from '../open-api/queues.ts';
 import { problemOf } from '../problem.ts';
 import { endWith, frameReader, MAX_PERMITS, send } from '../websocket/frames.ts';
+import type { Receiver } from '../websocket/receiver.ts';
 import { Receipts } from './receipts.ts';
 import { holdLocked, type SharedConsumers, type Subscription } from './shared-consumers.ts';
 
@@ -45,20 +41,12 @@ const readFrame = frameReader<WorkerFrame>({
   ],
 });
 
-export interface WebSocketWorkerOptions extends Pick<HttpContext, 'timeBudget'> {
-  readonly executor: ClientExecutor;
-  /** The worker's WebSocket. The caller must pause it before passing it in. */
-  readonly socket: WebSocket;
+export interface WebSocketWorkerOptions extends Receiver {
   readonly client: LocalClient;
   readonly consumers: SharedConsumers;
-  /** See `Caller.holder`. */
+  /** The client that the worker's fetches count against. */
   readonly holder: string;
   readonly subscription: Subscription;
-  readonly format: ValueFormat;
-  readonly nodeId: number;
-  readonly memory: MessageMemory;
-  /** Aborted when the client disconnects or the server stops. */
-  readonly signal: AbortSignal;
 }
 
 /**
@@ -74,7 +62,7 @@ export class WebSocketWorker {
 
   constructor(options: WebSocketWorkerOptions) {
     this.#options = options;
-    this.#receipts = new Receipts(options.nodeId);
+    this.#receipts = new Receipts(options.context.config.nodeId);
   }
 
   /**
@@ -108,7 +96,7 @@ export class WebSocketWorker {
 
   /** Receives messages, and resolves once they have been sent. Fetching thus pauses if the client stops reading. */
   #deliver(consumer: ShareConsumer): Promise<void> {
-    const { socket, client, format, signal, memory, executor, timeBudget } = this.#options;
+    const { socket, client, format, signal, memory, executor, context } = this.#options;
     const sendAll = async (deliveries: readonly Delivery[]): Promise<void> => {
       this.#permits -= deliveries.length;
       let sent = Promise.resolve();
@@ -116,7 +104,7 @@ export class WebSocketWorker {
         const before = { type: 'message', ...this.#receipts.issue(each, '', client.cluster.ports.random) };
         sent = send(socket, await converted(messageText, { before, message: each.message, format }, executor));
       };
-      await mapInSlices(deliveries, deliver, timeBudget);
+      await mapInSlices(deliveries, deliver, context.timeBudget);
       // Frames are sent in order.
       await sent;
     };

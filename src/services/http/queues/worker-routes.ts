@@ -23,8 +23,7 @@ import {
 import { route } from '../route.ts';
 import { addressOf } from '../server/authentication.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
-import { endWith } from '../websocket/frames.ts';
-import { watch } from '../websocket/watch.ts';
+import { serveReceiver } from '../websocket/receiver.ts';
 import { Receipts } from './receipts.ts';
 import { type Caller, SharedConsumers, type Subscription } from './shared-consumers.ts';
 import { WebSocketWorker } from './websocket-worker.ts';
@@ -131,46 +130,21 @@ function receiveRoute(
 }
 
 function webSocketRoute(app: FastifyInstance, context: HttpContext, consumers: SharedConsumers): void {
-  const { config, origins, timeBudget, stopping } = context;
-
   app.get<QueueRoute & { Querystring: FromSchema<typeof workerQuery> }>(
     '/queues/:queue/ws',
     {
       websocket: true,
-      preValidation: origins.refuseWebSockets,
+      preValidation: context.origins.refuseWebSockets,
       schema: { params: queueParams, querystring: workerQuery },
     },
-    async (socket, request) => {
-      const share = context.admitted(request);
-      watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
-
-      const { topic, format } = request.query;
-      const options = {
-        socket,
-        consumers,
-        holder: context.poolClientOf(request),
-        format,
-        executor: context.executorOf(request),
-        timeBudget,
-        nodeId: config.nodeId,
-        memory: context.newMemoryOf(request),
-        signal: abortSignalOf(socket, stopping),
-      };
-
-      // Do not read frames until the topics have been looked up.
-      socket.pause();
-      try {
-        await context.outliving(request, async (client) => {
-          const subscription = await subscriptionOf(client, request.params.queue, topic);
-          await new WebSocketWorker({ ...options, client, subscription }).serve();
+    (socket, request) =>
+      serveReceiver(socket, request, context, (receiver) => {
+        const holder = context.poolClientOf(request);
+        return context.outliving(request, async (client) => {
+          const subscription = await subscriptionOf(client, request.params.queue, request.query.topic);
+          await new WebSocketWorker({ ...receiver, client, consumers, holder, subscription }).serve();
         });
-      } catch (failure) {
-        socket.resume();
-        endWith(socket, failure);
-      } finally {
-        options.memory.close();
-      }
-    },
+      }),
   );
 }
 

@@ -1,4 +1,5 @@
 /** Routes for producing and consuming messages over WebSockets. */
+
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import websocket from '@fastify/websocket';
@@ -8,11 +9,11 @@ import type { FromSchema } from '../../records/json/from-schema.ts';
 import { openTopic } from '../consume/open-reader.ts';
 import type { HttpContext } from '../context.ts';
 import { topicParams } from '../open-api/topics.ts';
-import { abortSignalOf } from '../server/lifecycle.ts';
 import { WebSocketConsumer } from '../websocket/consumer.ts';
-import { endWith, offsetsFrame } from '../websocket/frames.ts';
+import { offsetsFrame } from '../websocket/frames.ts';
 import { type ConsumerQuery, consumerQuery, serveMember } from '../websocket/member.ts';
 import { serveProducer } from '../websocket/producer.ts';
+import { serveReceiver } from '../websocket/receiver.ts';
 import { watch } from '../websocket/watch.ts';
 
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
@@ -36,22 +37,13 @@ export async function acceptWebSockets(app: FastifyInstance, { config }: HttpCon
 }
 
 export function webSocketRoutes(app: FastifyInstance, context: HttpContext): void {
-  const { clock, config, origins, stopping } = context;
+  const { clock, origins } = context;
   app.get<TopicRoute>(
     '/topics/:name/produce/ws',
     { websocket: true, preValidation: origins.refuseWebSockets, schema: { params: topicParams } },
     (socket, request) => {
-      const share = context.admitted(request);
-      watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
-      serveProducer({
-        socket,
-        connection: request.socket,
-        share,
-        timeBudget: context.timeBudget,
-        client: context.clientOf(request),
-        topic: request.params.name,
-        maxBytes: config.httpRequestMaxBytes,
-      });
+      watch(socket, request, context);
+      serveProducer(socket, request.params.name, request, context);
     },
   );
 
@@ -62,33 +54,17 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       preValidation: origins.refuseWebSockets,
       schema: { params: topicParams, querystring: consumerQuery },
     },
-    async (socket, request) => {
-      const share = context.admitted(request);
-      watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
-
-      const { query } = request;
-      const topic = request.params.name;
-      const memory = context.newMemoryOf(request);
-      const options = {
-        socket,
-        connection: request.socket,
-        format: query.format ?? 'text',
-        executor: context.executorOf(request),
-        context,
-        memory,
-        signal: abortSignalOf(socket, stopping),
-      };
-
-      // Do not read frames until the topic has been looked up.
-      socket.pause();
-      try {
+    (socket, request) =>
+      serveReceiver(socket, request, context, async (receiver) => {
+        const { query } = request;
+        const topic = request.params.name;
         if (query.group !== undefined) {
-          await context.outliving(request, (client) => serveMember(topic, query, client, options));
+          await context.outliving(request, (client) => serveMember(topic, query, client, receiver));
           return;
         }
 
         const { reader, position } = await openTopic(topic, query, { client: context.clientOf(request), clock });
-        const consumer = new WebSocketConsumer({ ...options, acknowledges: query.ack === true });
+        const consumer = new WebSocketConsumer({ ...receiver, acknowledges: query.ack === true });
         // Send the starting offsets right away. A client that has to reconnect before receiving its first message can
         // then resume without missing any messages.
         void consumer.send(offsetsFrame('assigned', position.offsets, { topicId: position.topicId }));
@@ -96,13 +72,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
 
         socket.resume();
         await consumer.serve();
-      } catch (failure) {
-        socket.resume();
-        endWith(socket, failure);
-      } finally {
-        memory.close();
-      }
-    },
+      }),
   );
 }
 

@@ -1,12 +1,6 @@
-import type { Writable } from 'node:stream';
-import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { MessageReader } from '../../../client/consume/message-reader.ts';
-import type { ClientExecutor } from '../../../common/platform/workers/executor.ts';
-import type { ValueFormat } from '../../records/json/json-values.ts';
 import { mapInSlices } from '../../records/json/sliced-json.ts';
-import type { HttpContext } from '../context.ts';
-import type { MessageMemory } from '../messages/message-memory.ts';
 import {
   type ConsumerFrame,
   type Delivery,
@@ -17,25 +11,15 @@ import {
   readConsumerFrame,
   send,
 } from './frames.ts';
+import type { Receiver } from './receiver.ts';
 import { UnacknowledgedMessages } from './unacknowledged.ts';
 
 /** The maximum number of messages per read, even if the client has granted permits for more. */
 const MAX_MESSAGES_PER_READ = 500;
 
-export interface ConsumerOptions {
-  readonly socket: WebSocket;
-  /** The connection beneath the socket. It is corked so that many frames take one system call. */
-  readonly connection: Writable;
-  /** How keys and values are rendered. */
-  readonly format: ValueFormat;
+export interface ConsumerOptions extends Receiver {
   /** Whether the client acknowledges messages. */
   readonly acknowledges: boolean;
-  readonly context: HttpContext;
-  readonly executor: ClientExecutor;
-  /** Each message is charged until it has been sent and, if the client acknowledges messages, acknowledged. */
-  readonly memory: MessageMemory;
-  /** Aborted when the client disconnects or the server stops. */
-  readonly signal: AbortSignal;
   /**
    * Called to commit the acknowledged offsets whenever they change. If it resolves to true, those offsets are sent to
    * the client. Calls never overlap; if the offsets change several times during a call, the next call receives only the

@@ -14,8 +14,9 @@ import {
   startOffset,
   valueFormat,
 } from '../open-api/schemas.ts';
-import { type ConsumerOptions, WebSocketConsumer } from './consumer.ts';
+import { WebSocketConsumer } from './consumer.ts';
 import { offsetsFrame } from './frames.ts';
+import type { Receiver } from './receiver.ts';
 
 export const consumerQuery = closedObject([], {
   offset: { ...startOffset, default: 'latest' },
@@ -42,7 +43,7 @@ export async function serveMember(
   topic: string,
   query: ConsumerQuery,
   client: LocalClient,
-  options: Pick<ConsumerOptions, 'executor' | 'socket' | 'connection' | 'format' | 'context' | 'memory' | 'signal'>,
+  options: Receiver,
 ): Promise<void> {
   rejectInvalidGroupOptions(query);
   const { topicId } = await client.topicMetadata(topic, { allowAutoTopicCreation: false });

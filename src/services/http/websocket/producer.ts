@@ -1,12 +1,10 @@
-import type { Writable } from 'node:stream';
+import type { FastifyRequest } from 'fastify';
 import type { WebSocket } from 'ws';
-import { KafkaError } from '../../../../protocol/errors.ts';
-import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
-import type { TimeBudget } from '../../../common/async/time-budget.ts';
 import { mapInSlices } from '../../records/json/sliced-json.ts';
+import type { HttpContext } from '../context.ts';
+import { NoMemory } from '../messages/message-memory.ts';
 import { produceEach } from '../produce/produce-each.ts';
-import type { Reservation } from '../server/admission.ts';
 import { endWith, type ProducerFrame, readProducerFrame, resultFrame, send } from './frames.ts';
 
 /** Backpressure: the socket is paused once this many frames are awaiting a response. */
@@ -14,28 +12,16 @@ const MAX_WAITING = 1000;
 /** The memory that a response takes in addition to its text, until it has been sent. */
 const UNSENT_FRAME_BYTES = 512;
 
-export interface ProducerOptions {
-  readonly socket: WebSocket;
-  /** The connection beneath the socket. It is corked so that many responses take one system call. */
-  readonly connection: Writable;
-  readonly client: LocalClient;
-  readonly topic: string;
-  readonly timeBudget: TimeBudget;
-  /** The maximum total size of the frames awaiting a response. */
-  readonly maxBytes: number;
-  /**
-   * The memory reservation for frames that are awaiting a response. A record is rejected if no memory can be reserved
-   * for it.
-   */
-  readonly share: Reservation;
-}
-
 /**
  * Produces one record per frame and responds in order. Records that arrive during a write are batched into the next
  * write.
  */
-export function serveProducer(options: ProducerOptions): void {
-  const { socket, connection, client, topic, maxBytes, share, timeBudget } = options;
+export function serveProducer(socket: WebSocket, topic: string, request: FastifyRequest, context: HttpContext): void {
+  const { config, timeBudget } = context;
+  const connection = request.socket;
+  const client = context.clientOf(request);
+  /** Covers the frames that are awaiting a response. A record is rejected if no memory can be reserved for it. */
+  const share = context.admitted(request);
   /** Frames are queued here and parsed later in time slices, because a single socket read can contain 10,000 frames. */
   let waiting: (() => ProducerFrame)[] = [];
   let waitingBytes = 0;
@@ -47,9 +33,9 @@ export function serveProducer(options: ProducerOptions): void {
       waitingBytes += data.length;
     } else {
       const { id } = readProducerFrame(data, isBinary);
-      waiting.push(() => ({ id, message: new KafkaError('BROKER_NOT_AVAILABLE', MEMORY_LIMIT_REACHED) }));
+      waiting.push(() => ({ id, message: new NoMemory() }));
     }
-    if (waiting.length >= MAX_WAITING || waitingBytes >= maxBytes) socket.pause();
+    if (waiting.length >= MAX_WAITING || waitingBytes >= config.httpRequestMaxBytes) socket.pause();
     if (!isWriting) share.keepFor(writeAll().catch((failure: unknown) => endWith(socket, failure)));
   });
 
@@ -67,6 +53,7 @@ export function serveProducer(options: ProducerOptions): void {
         sent.push(send(socket, resultFrame(taken[at]!.id, result)));
       };
       const results = await produceEach(client, topic, records);
+      // Corking lets many responses take one system call.
       connection.cork();
       await mapInSlices(results, respond, timeBudget).finally(() => connection.uncork());
       const unsentBytes = socket.bufferedAmount === 0 ? 0 : socket.bufferedAmount + sent.length * UNSENT_FRAME_BYTES;
@@ -80,5 +67,3 @@ export function serveProducer(options: ProducerOptions): void {
     isWriting = false;
   }
 }
-
-const MEMORY_LIMIT_REACHED = 'http.max.in.flight.bytes has been reached';

@@ -1,5 +1,7 @@
 /** Manages the lifecycle of all WebSocket connections and enforces their limits, regardless of subprotocol. */
+
 import type { IncomingMessage } from 'node:http';
+import type { FastifyRequest } from 'fastify';
 import type { WebSocket } from 'ws';
 import type { Login } from '../../../common/security/sasl-mechanism.ts';
 import type { HttpContext } from '../context.ts';
@@ -18,7 +20,7 @@ const CONTROL_HEAD_BYTES = 6;
 
 type Connection = IncomingMessage['socket'];
 
-export interface WatchOptions {
+interface WatchOptions {
   readonly socket: WebSocket;
   readonly connection: Connection;
   readonly login: Login;
@@ -30,8 +32,10 @@ export interface WatchOptions {
  * Tracks an open socket in the metrics. Closes it when the server stops, the client becomes unresponsive, or its frames
  * exceed the memory limit.
  */
-export function watch(options: WatchOptions): void {
-  const { socket, login, share, context } = options;
+export function watch(socket: WebSocket, request: FastifyRequest, context: HttpContext): void {
+  const share = context.admitted(request);
+  const login = context.loginOf(request);
+  const options = { socket, connection: request.socket, login, share, context };
   const { open, stopping } = context;
   const onRevoked = (): void => logOut(socket);
   login.revoked?.addEventListener('abort', onRevoked, { once: true });
