@@ -5,7 +5,7 @@ import { mapInSlices } from '../../records/json/sliced-json.ts';
 import { converted, messageText } from '../../records/messages/message-texts.ts';
 import { handlerError, outcome, receipt, releaseDelayMs } from '../open-api/queues.ts';
 import { problemOf } from '../problem.ts';
-import { endWith, frameReader, MAX_PERMITS, send } from '../websocket/frames.ts';
+import { endWith, MAX_PERMITS, receiverFrameReader, send } from '../websocket/frames.ts';
 import type { Receiver } from '../websocket/receiver.ts';
 import { Receipts } from './receipts.ts';
 import { holdLocked, type SharedConsumers, type Subscription } from './shared-consumers.ts';
@@ -17,28 +17,13 @@ const ACKNOWLEDGEMENT_BYTES = 2048;
 /** Backpressure: pause the socket while pending frames use this much memory. */
 const MAX_PENDING_BYTES = 1000 * ACKNOWLEDGEMENT_BYTES;
 
-type WorkerFrame =
-  | { readonly type: 'permit'; readonly count: number }
+type LockFrame =
   | ({ readonly type: 'acknowledge'; readonly receipt: string; readonly outcome?: Outcome } & SettleOptions)
   | { readonly type: 'extend'; readonly receipt: string };
-type LockFrame = Exclude<WorkerFrame, { type: 'permit' }>;
 
-const form = (type: string, properties: object, required: string) => ({
-  properties: { type: { const: type }, ...properties },
-  required: ['type', required],
-  additionalProperties: false,
-});
-
-const readFrame = frameReader<WorkerFrame>({
-  type: 'object',
-  properties: { type: { enum: ['permit', 'acknowledge', 'extend'] } },
-  required: ['type'],
-  discriminator: { propertyName: 'type' },
-  oneOf: [
-    form('permit', { count: { type: 'integer', minimum: 1, maximum: MAX_PERMITS } }, 'count'),
-    form('acknowledge', { receipt, outcome, error: handlerError, delayMs: releaseDelayMs }, 'receipt'),
-    form('extend', { receipt }, 'receipt'),
-  ],
+const readFrame = receiverFrameReader<LockFrame>('receipt', {
+  acknowledge: { receipt, outcome, error: handlerError, delayMs: releaseDelayMs },
+  extend: { receipt },
 });
 
 export interface WebSocketWorkerOptions extends Receiver {

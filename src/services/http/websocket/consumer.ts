@@ -1,6 +1,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { MessageReader } from '../../../client/consume/message-reader.ts';
 import { mapInSlices } from '../../records/json/sliced-json.ts';
+import { formatOffsets, parseOffsets } from '../consume/offset-vector.ts';
 import {
   type ConsumerFrame,
   type Delivery,
@@ -207,8 +208,9 @@ export class WebSocketConsumer {
       this.#permits = Math.min(MAX_PERMITS, this.#permits + frame.count);
       return;
     }
-    const { type, partition, offset } = frame;
-    const id = `${partition}:${offset}`;
+    const { type } = frame;
+    // This drops leading zeros, and rejects an offset that is too large.
+    const id = formatOffsets(parseOffsets(frame.id));
     const nowMs = this.#options.context.clock.monotonic();
     const isKnown = type === 'ack' ? this.#unacknowledged.acknowledge(id) : this.#unacknowledged.refuse(id, nowMs);
     if (!isKnown) {

@@ -10,7 +10,7 @@ import { InvalidJsonRequest, parseRequestJson } from '../../records/json/request
 import { Schemas } from '../../records/json/schemas.ts';
 import { converted, messageText } from '../../records/messages/message-texts.ts';
 import { type JsonRecord, toMessage } from '../../records/messages/messages.ts';
-import { formatOffsets, parseOffsets } from '../consume/offset-vector.ts';
+import { formatOffsets } from '../consume/offset-vector.ts';
 import { record } from '../open-api/schemas.ts';
 import { problemOf } from '../problem.ts';
 import { toJsonOutcome } from '../produce/outcomes.ts';
@@ -32,9 +32,9 @@ export interface ProducerFrame {
   readonly message: Message | Error;
 }
 
-export type ConsumerFrame =
-  | { readonly type: 'permit'; readonly count: number }
-  | { readonly type: 'ack' | 'nack'; readonly partition: number; readonly offset: number };
+type PermitFrame = { readonly type: 'permit'; readonly count: number };
+type AckFrame = { readonly type: 'ack' | 'nack'; readonly id: string };
+export type ConsumerFrame = PermitFrame | AckFrame;
 
 export interface Delivery {
   readonly message: ConsumedMessage;
@@ -42,33 +42,13 @@ export interface Delivery {
   readonly redelivery: number;
 }
 
-type JsonConsumerFrame =
-  { readonly type: 'permit'; readonly count: number } | { readonly type: 'ack' | 'nack'; readonly id: string };
-
 const readRecord = frameReader<JsonRecord & { readonly id?: string | number }>({
   ...record,
   properties: { id: { type: ['string', 'integer'] }, ...record.properties },
 });
 
-const readConsumer = frameReader<JsonConsumerFrame>({
-  type: 'object',
-  properties: { type: { enum: ['permit', 'ack', 'nack'] } },
-  required: ['type'],
-  // Select the schema by `type`, so that validation errors refer to the intended frame type.
-  discriminator: { propertyName: 'type' },
-  oneOf: [
-    {
-      properties: { type: { const: 'permit' }, count: { type: 'integer', minimum: 1, maximum: MAX_PERMITS } },
-      required: ['type', 'count'],
-      additionalProperties: false,
-    },
-    {
-      properties: { type: { enum: ['ack', 'nack'] }, id: { type: 'string', pattern: '^[0-9]{1,10}:[0-9]{1,16}$' } },
-      required: ['type', 'id'],
-      additionalProperties: false,
-    },
-  ],
-});
+const ack = { id: { type: 'string', pattern: '^[0-9]{1,10}:[0-9]{1,16}$' } };
+export const readConsumerFrame = receiverFrameReader<AckFrame>('id', { ack, nack: ack });
 
 export function readProducerFrame(data: Buffer, isBinary: boolean): ProducerFrame {
   let id: string | number | undefined;
@@ -79,14 +59,6 @@ export function readProducerFrame(data: Buffer, isBinary: boolean): ProducerFram
   } catch (failure) {
     return { id, message: toKafkaError(failure) };
   }
-}
-
-/** Throws INVALID_REQUEST for an invalid frame. */
-export function readConsumerFrame(data: Buffer, isBinary: boolean): ConsumerFrame {
-  const frame = readConsumer(data, isBinary);
-  if (frame.type === 'permit') return frame;
-  const [[partition, offset] = [-1, -1]] = parseOffsets(frame.id);
-  return { type: frame.type, partition, offset };
 }
 
 /** The response to the producer frame with the given ID. */
@@ -120,7 +92,7 @@ export function offsetsFrame(
 }
 
 /** Returns a parser for frames that match the schema. It throws INVALID_REQUEST for any other frame. */
-export function frameReader<T>(schema: object): (data: Buffer, isBinary: boolean) => T {
+function frameReader<T>(schema: object): (data: Buffer, isBinary: boolean) => T {
   const read = new Schemas({ discriminator: true }).reader(schema, 'the frame');
   return (data, isBinary) => {
     if (isBinary) throw new KafkaError('INVALID_REQUEST', 'a frame must be JSON text, not binary');
@@ -133,6 +105,27 @@ export function frameReader<T>(schema: object): (data: Buffer, isBinary: boolean
     }
     return read(frame) as T;
   };
+}
+
+/**
+ * Returns a parser for `permit` frames and the other frames of a client that receives messages.
+ * @param key the property that names the message, which all the other frames need
+ * @param others their properties, by type
+ */
+export function receiverFrameReader<T>(key: string, others: Record<string, object>) {
+  const forms = { permit: { count: { type: 'integer', minimum: 1, maximum: MAX_PERMITS } }, ...others };
+  return frameReader<PermitFrame | T>({
+    type: 'object',
+    properties: { type: { enum: Object.keys(forms) } },
+    required: ['type'],
+    // Select the schema by `type`, so that validation errors refer to the intended frame type.
+    discriminator: { propertyName: 'type' },
+    oneOf: Object.entries(forms).map(([type, properties]) => ({
+      properties: { type: { const: type }, ...properties },
+      required: ['type', type === 'permit' ? 'count' : key],
+      additionalProperties: false,
+    })),
+  });
 }
 
 /** Resolves once the frame has been sent or the client has disconnected. */
