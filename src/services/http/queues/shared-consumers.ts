@@ -1,3 +1,4 @@
+import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { keptBytes } from '../../../client/messages.ts';
@@ -6,9 +7,11 @@ import type { ReceiveOptions } from '../../../client/share/receivers.ts';
 import { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
-import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import type { Timer } from '../../../common/platform/clock.ts';
+import { principalName } from '../../../common/security/principal.ts';
+import type { HttpContext } from '../context.ts';
 import { type MessageMemory, NoMemory, reserve, sentBytes } from '../messages/message-memory.ts';
-import type { Reservation } from '../server/admission.ts';
+import { addressOf } from '../server/authentication.ts';
 
 /**
  * A consumer leaves its group once it has had no requests and no locks for this long. Until then, it keeps its
@@ -34,18 +37,6 @@ export interface Subscription {
   readonly topics: readonly string[];
 }
 
-/** Identifies the requester by user and address, since ACLs depend on both. */
-export interface Caller {
-  readonly user: string;
-  readonly address: string;
-  /** The client that a newly created consumer is counted against, for the per-client consumer limit. */
-  readonly holder: string;
-  /** The request's share of `http.max.in.flight.bytes`. */
-  readonly memory: Pick<Reservation, 'grow' | 'shrink'>;
-  newClient(): LocalClient;
-  newMemory(): MessageMemory;
-}
-
 interface Received {
   readonly deliveries: readonly Delivery[];
   /** See `ShareConsumer.warnings`. */
@@ -55,6 +46,7 @@ interface Received {
 interface Kept {
   readonly consumer: ShareConsumer;
   readonly client: LocalClient;
+  /** The client that the consumer is counted against, for the per-client consumer limit. */
   readonly holder: string;
   readonly memory: MessageMemory;
   /** The number of in-flight requests and held locks. */
@@ -72,14 +64,14 @@ interface Kept {
  * clients do not need a session. WebSocket workers get their consumers here too, so that all share one fetch limit.
  */
 export class SharedConsumers {
-  readonly #clock: Clock;
+  readonly #context: HttpContext;
   readonly #kept = new Map<string, Kept>();
   /** All running consumers, including those of WebSocket workers. */
   readonly #byHolder = new Map<string, Set<ShareConsumer>>();
   readonly #closing = new Set<Promise<void>>();
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(context: HttpContext) {
+    this.#context = context;
   }
 
   /**
@@ -87,13 +79,16 @@ export class SharedConsumers {
    * memory is exhausted or there are too many consumers, and with CORRUPT_MESSAGE if there are no messages while a
    * corrupt batch stops a partition.
    */
-  async receive(caller: Caller, subscription: Subscription, options: ReceiveOptions): Promise<Received> {
-    const key = textKey(JSON.stringify([caller.user, caller.address, subscription.groupId, subscription.topics]));
-    const kept = this.#kept.get(key) ?? this.#open(key, caller, subscription);
+  async receive(request: FastifyRequest, subscription: Subscription, options: ReceiveOptions): Promise<Received> {
+    const share = this.#context.admitted(request);
+    const user = principalName(this.#context.loginOf(request).principal);
+    // ACLs depend on both the user and the address.
+    const key = textKey(JSON.stringify([user, addressOf(request.socket), subscription.groupId, subscription.topics]));
+    const kept = this.#kept.get(key) ?? this.#open(key, request, subscription);
 
     const release = (): void => {
       if (--kept.uses > 0 || this.#kept.get(key) !== kept) return;
-      kept.idle = this.#clock.after(IDLE_MS, () => this.#close(key, kept));
+      kept.idle = this.#context.clock.after(IDLE_MS, () => this.#close(key, kept));
     };
     kept.idle?.cancel();
     kept.uses++;
@@ -101,8 +96,8 @@ export class SharedConsumers {
     try {
       // Do not acquire the same records again until there is enough memory for them.
       if (!kept.memory.hasRoom) throw new NoMemory(LOCKED_ADVICE);
-      if (!caller.memory.grow(kept.neededBytes)) throw new NoMemory();
-      caller.memory.shrink(kept.neededBytes);
+      if (!share.grow(kept.neededBytes)) throw new NoMemory();
+      share.shrink(kept.neededBytes);
       kept.neededBytes = 0;
 
       const received = await kept.consumer.receive(options);
@@ -114,7 +109,7 @@ export class SharedConsumers {
 
       for (const [at, { message }] of held.entries()) {
         const bytes = sentBytes(message);
-        if (caller.memory.grow(bytes)) continue;
+        if (share.grow(bytes)) continue;
         for (const { lock } of held.splice(at)) lock.releaseUnused();
         if (at > 0) break;
         kept.neededBytes = bytes;
@@ -162,18 +157,19 @@ export class SharedConsumers {
     return consumer.close();
   }
 
-  #open(key: string, { holder, newClient, newMemory }: Caller, subscription: Subscription): Kept {
+  #open(key: string, request: FastifyRequest, subscription: Subscription): Kept {
+    const holder = this.#context.poolClientOf(request);
     const held = [...this.#kept.values()].filter((kept) => kept.holder === holder).length;
     if (held >= MAX_CONSUMERS - this.#kept.size) {
       const sentence = `queue limit reached: ${holder} is already receiving from ${held} different queues`;
       throw new KafkaError('BROKER_NOT_AVAILABLE', sentence);
     }
-    const client = newClient();
+    const client = this.#context.newClientOf(request);
     const kept = {
       consumer: this.join(holder, client, subscription),
       client,
       holder,
-      memory: newMemory(),
+      memory: this.#context.newMemoryOf(request),
       uses: 0,
       idle: undefined,
       neededBytes: 0,

@@ -25,7 +25,7 @@ import { addressOf } from '../server/authentication.ts';
 import { abortSignalOf } from '../server/lifecycle.ts';
 import { serveReceiver } from '../websocket/receiver.ts';
 import { Receipts } from './receipts.ts';
-import { type Caller, SharedConsumers, type Subscription } from './shared-consumers.ts';
+import { SharedConsumers, type Subscription } from './shared-consumers.ts';
 import { WebSocketWorker } from './websocket-worker.ts';
 
 interface QueueRoute {
@@ -42,7 +42,7 @@ const receiptResponses = {
 } as const;
 
 export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
-  const consumers = new SharedConsumers(context.clock);
+  const consumers = new SharedConsumers(context);
   const receipts = new Receipts(context.config.nodeId);
   context.onReset(() => consumers.closeAll(true));
   context.onStop(() => consumers.closeAll());
@@ -108,19 +108,17 @@ function receiveRoute(
       // `http.max.connections` still limits the number of workers. A pipelined request has no socket yet, so it keeps
       // its slot.
       if (waitMs > 0 && reply.raw.socket !== null) context.admitted(request).last();
-      const caller = callerOf(request, context);
-      const { deliveries, warnings } = await consumers.receive(caller, subscription, { max, waitMs, signal });
+      const address = addressOf(request.socket);
+      const { deliveries, warnings } = await consumers.receive(request, subscription, { max, waitMs, signal });
 
       const owner = ownerOf(request, context);
       const { random } = client.cluster.ports;
       const body = await listAsJson(
         deliveries,
-        (each) =>
-          converted(
-            messageText,
-            { before: receipts.issue(each, owner, random, caller.address), message: each.message, format },
-            executor,
-          ),
+        (each) => {
+          const before = receipts.issue(each, owner, random, address);
+          return converted(messageText, { before, message: each.message, format }, executor);
+        },
         timeBudget,
         { before: '{"messages":', after: warnings.length === 0 ? '}' : `,"warnings":${JSON.stringify(warnings)}}` },
       );
@@ -186,21 +184,6 @@ async function forEachLock(
 /** A receipt is valid only for the user and the queue that it was issued to. */
 function ownerOf(request: FastifyRequest<QueueRoute>, context: HttpContext): string {
   return JSON.stringify([principalName(context.loginOf(request).principal), request.params.queue]);
-}
-
-function callerOf(request: FastifyRequest, context: HttpContext): Caller {
-  const { principal } = context.loginOf(request);
-  const address = addressOf(request.socket);
-  const user = principalName(principal);
-  const holder = context.poolClientOf(request);
-  return {
-    user,
-    address,
-    holder,
-    memory: context.admitted(request),
-    newClient: () => context.newClientOf(request),
-    newMemory: () => context.newMemoryOf(request),
-  };
 }
 
 /**
