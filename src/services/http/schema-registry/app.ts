@@ -15,7 +15,7 @@ import {
 import { type RestCodes, RestError, respondToFailures, toRestError } from '../rest-proxy/rest-error.ts';
 import { addRules, type BaseAppOptions, newApp } from '../server/base-app.ts';
 import { jsonParser } from '../server/json-bodies.ts';
-import { Routes } from './call.ts';
+import { type AddRoute, routeAdder } from './call.ts';
 import { schemaRoutes } from './schemas.ts';
 import { subjectRoutes } from './subjects.ts';
 
@@ -55,20 +55,20 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
       throw new RestError(404, `The schema registry has no route for ${method} ${url}`);
     });
 
-    const routes = new Routes(scope, context, registry, TYPE);
-    routes.add('GET /', () => ({}));
-    routes.add('GET /v1/metadata/id', async ({ cluster }) => {
+    const route = routeAdder(scope, context, registry, TYPE);
+    route('GET /', () => ({}));
+    route('GET /v1/metadata/id', async ({ cluster }) => {
       const { clusterId } = await cluster.metadata([]);
       return {
         scope: { path: [], clusters: { 'kafka-cluster': clusterId, 'schema-registry-cluster': 'schema-registry' } },
       };
     });
     // Confluent's registry also reports `Unknown` if its build recorded no commit.
-    routes.add('GET /v1/metadata/version', () => ({ version: packageJson.version, commitId: 'Unknown' }));
+    route('GET /v1/metadata/version', () => ({ version: packageJson.version, commitId: 'Unknown' }));
 
-    subjectRoutes(routes);
-    schemaRoutes(routes);
-    settingRoutes(routes);
+    subjectRoutes(route);
+    schemaRoutes(route);
+    settingRoutes(route);
   });
 
   await app.ready();
@@ -84,23 +84,23 @@ function toError(failure: unknown): RestError {
 }
 
 /** Registers the `/config` and `/mode` routes, which apply to either a schema context or a subject. */
-function settingRoutes(routes: Routes): void {
+function settingRoutes(route: AddRoute): void {
   for (const path of ['', '/:subject']) {
-    routes.add(`GET /config${path}`, async (call) =>
+    route(`GET /config${path}`, async (call) =>
       configOf(await call.read(), call.scope, path === '' || call.flag('defaultToGlobal')),
     );
-    routes.add(`PUT /config${path}`, async (call) => {
+    route(`PUT /config${path}`, async (call) => {
       const body = await call.configRequest();
       return call.change((state) => updateConfig(state, call.scope, body));
     });
-    routes.add(`DELETE /config${path}`, (call) => call.change((state) => deleteConfig(state, call.scope)));
-    routes.add(`GET /mode${path}`, async (call) => ({
+    route(`DELETE /config${path}`, (call) => call.change((state) => deleteConfig(state, call.scope)));
+    route(`GET /mode${path}`, async (call) => ({
       mode: modeOf(await call.read(), call.scope, path === '' || call.flag('defaultToGlobal')),
     }));
-    routes.add(`PUT /mode${path}`, async (call) => ({
+    route(`PUT /mode${path}`, async (call) => ({
       mode: await call.change((state) => updateMode(state, call.scope, modeIn(call.body), call.flag('force'))),
     }));
-    routes.add(`DELETE /mode${path}`, async (call) => ({
+    route(`DELETE /mode${path}`, async (call) => ({
       mode: await call.change((state) => deleteMode(state, call.scope, call.flag('recursive'))),
     }));
   }

@@ -1,5 +1,4 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { isGuid, isInteger, isReference } from '../../../client/schemas/schema-content.ts';
 import { isObject, type JsonObject } from '../../../common/json/json-objects.ts';
@@ -18,6 +17,7 @@ import type { Decision } from '../../schema-registry/store/store.ts';
 import { qualified } from '../../schema-registry/subjects.ts';
 import { formatSchema } from '../../schema-registry/tasks.ts';
 import type { HttpContext } from '../context.ts';
+import { NoMemory } from '../messages/message-memory.ts';
 import { holdingShare } from '../messages/schema-messages.ts';
 import { slicesOf } from '../server/json-bodies.ts';
 import type { RegistryRoute } from './paths.ts';
@@ -36,102 +36,84 @@ const MAX_LIST_BYTES = 64 * 1024 * 1024;
 /** The estimated memory that each item of a list takes, apart from its text, until the list has been serialized. */
 const ITEM_BYTES = 128;
 
-/** A response that is sent verbatim instead of serialized as JSON. */
-export class PlainText {
-  readonly text: string;
+/** Adds a route such as `GET /subjects`. A `Buffer` from the handler is sent verbatim, and anything else as JSON. */
+export type AddRoute = (route: RegistryRoute, response: (call: Call) => unknown) => void;
 
-  constructor(text: string) {
-    this.text = text;
-  }
-}
-
-/** Registers schema registry routes with Fastify. It passes each handler a `Call`, and serializes the result. */
-export class Routes {
-  readonly #app: FastifyInstance;
-  readonly #context: HttpContext;
-  readonly #registry: SchemaRegistry;
-  readonly #type: string;
-
-  constructor(app: FastifyInstance, context: HttpContext, registry: SchemaRegistry, type: string) {
-    this.#app = app;
-    this.#context = context;
-    this.#registry = registry;
-    this.#type = type;
-  }
-
-  /** Adds a route such as `GET /subjects`, plus a variant for clients whose base URL ends with `/contexts/.name`. */
-  add(route: RegistryRoute, response: (call: Call) => unknown): void {
+/** Each route also gets a variant for clients whose base URL ends with `/contexts/.name`. */
+export function routeAdder(
+  app: FastifyInstance,
+  context: HttpContext,
+  registry: SchemaRegistry,
+  type: string,
+): AddRoute {
+  return (route, response) => {
     const [method = '', path = ''] = route.split(' ');
     // Also register the path with a trailing slash, because some clients add one.
     const paths = path === '/' ? [path] : [path, `${path}/`];
     const inContext = /^\/(contexts\/|$)/.test(path) ? [] : paths.map((each) => `/contexts/:context${each}`);
     for (const url of [...paths, ...inContext]) {
-      this.#app.route<{ Params: Request['params']; Querystring: Request['query'] }>({
+      app.route<{ Params: Request['params']; Querystring: Request['query'] }>({
         method,
         url,
         handler: async (request, reply) => {
           const refused = UNSUPPORTED_QUERIES.find((name) => request.query[name]);
           if (refused !== undefined) throw unsupported(`The parameter ${refused}`);
-          const result = await holdingShare(request, this.#context, async () =>
-            response(new Call(request, this.#context, this.#registry)),
+          const result = await holdingShare(request, context, async () =>
+            response(new Call(request, context, registry)),
           );
           if (result === undefined) return reply.status(204).send();
           // Send a buffer; otherwise Fastify would add a charset to the content type.
-          const body = await this.#serialized(request, result);
+          const body = await serialized(result, request, context);
           const { accept = '' } = request.headers;
-          const isPlain = accept.includes('application/json') && !accept.includes(this.#type);
-          return reply.type(isPlain ? 'application/json' : this.#type).send(body);
+          const isPlain = accept.includes('application/json') && !accept.includes(type);
+          return reply.type(isPlain ? 'application/json' : type).send(body);
         },
       });
     }
-  }
+  };
+}
 
-  /** Serializes a result. That of a GET is charged as it grows, because concurrent lists are interleaved. */
-  async #serialized(request: Request, result: unknown): Promise<Buffer> {
-    const { config, timeBudget } = this.#context;
-    const memory = this.#context.admitted(request);
-    const maxBytes = Math.max(MAX_LIST_BYTES, config.httpMaxInFlightBytes);
+/** Serializes a result. That of a GET is charged as it grows, because concurrent lists are interleaved. */
+async function serialized(result: unknown, request: Request, context: HttpContext): Promise<Buffer> {
+  const { config, timeBudget } = context;
+  const memory = context.admitted(request);
+  const maxBytes = Math.max(MAX_LIST_BYTES, config.httpMaxInFlightBytes);
 
-    let heldBytes = 0;
-    const reserve = (bytes: number): void => {
-      if (request.method !== 'GET') return;
-      // Reserve the total anew, because only a single reservation may exceed the limit while nothing else is in flight.
-      memory.shrink(heldBytes);
-      if (!memory.grow(bytes)) {
-        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
+  let heldBytes = 0;
+  const reserve = (bytes: number): void => {
+    if (request.method !== 'GET') return;
+    // Reserve the total anew, because only a single reservation may exceed the limit while nothing else is in flight.
+    memory.shrink(heldBytes);
+    if (!memory.grow(bytes)) throw new NoMemory();
+    heldBytes = bytes;
+  };
+
+  let body: Buffer;
+  if (Buffer.isBuffer(result)) body = result;
+  else if (result instanceof Object && Symbol.iterator in result) {
+    const slices = slicesOf(request, timeBudget).begin();
+    const texts: (string | Buffer)[] = [];
+    let listBytes = 0;
+    for (const item of result as Iterable<unknown>) {
+      if (slices.isOver) await slices.pause();
+      if (item === undefined) continue;
+
+      const text = JSON.stringify(item);
+      // As strings, long items would be promoted to the old generation, where several lists pile up as garbage.
+      texts.push(text.length > Buffer.poolSize ? Buffer.from(text) : text);
+
+      listBytes += Buffer.byteLength(texts.at(-1)!) + 1;
+      if (listBytes > maxBytes) {
+        throw new RegistryError('INVALID_REQUEST', `The list exceeds ${maxBytes} bytes; read it with offset and limit`);
       }
-      heldBytes = bytes;
-    };
+      reserve(listBytes + ITEM_BYTES * (Array.isArray(result) ? result : texts).length);
+    }
 
-    let body: Buffer;
-    if (result instanceof Object && Symbol.iterator in result) {
-      const slices = slicesOf(request, timeBudget).begin();
-      const texts: (string | Buffer)[] = [];
-      let listBytes = 0;
-      for (const item of result as Iterable<unknown>) {
-        if (slices.isOver) await slices.pause();
-        if (item === undefined) continue;
+    body = await listAsJson(texts, (text) => text, timeBudget);
+  } else body = Buffer.from(JSON.stringify(result));
 
-        const text = JSON.stringify(item);
-        // As strings, long items would be promoted to the old generation, where several lists pile up as garbage.
-        texts.push(text.length > Buffer.poolSize ? Buffer.from(text) : text);
-
-        listBytes += Buffer.byteLength(texts.at(-1)!) + 1;
-        if (listBytes > maxBytes) {
-          throw new RegistryError(
-            'INVALID_REQUEST',
-            `The list exceeds ${maxBytes} bytes; read it with offset and limit`,
-          );
-        }
-        reserve(listBytes + ITEM_BYTES * (Array.isArray(result) ? result : texts).length);
-      }
-
-      body = await listAsJson(texts, (text) => text, timeBudget);
-    } else body = Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
-
-    reserve(body.length);
-    return body;
-  }
+  reserve(body.length);
+  return body;
 }
 
 /** Wraps a schema registry request for the route handlers. */

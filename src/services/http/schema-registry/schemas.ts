@@ -7,32 +7,32 @@ import type { SchemaVersion } from '../../schema-registry/store/records.ts';
 import type { RegistryState } from '../../schema-registry/store/state.ts';
 import { contextOf, prefixMatcher, splitSubject } from '../../schema-registry/subjects.ts';
 import { SCHEMA_TYPES } from '../../schema-registry/tasks.ts';
-import { type Call, PlainText, type Routes, shownVersion } from './call.ts';
+import { type AddRoute, type Call, shownVersion } from './call.ts';
 import { prefixOf } from './subjects.ts';
 
 /** A list is serialized one item per step, and an item has all the aliases of its subject. */
 const MAX_ALIAS_CHARS = 4 * 1024 * 1024;
 
-export function schemaRoutes(routes: Routes): void {
-  routes.add('GET /schemas', listSchemas);
-  routes.add('GET /schemas/types', () => SCHEMA_TYPES);
-  routes.add('GET /schemas/ids/:id', schemaOf);
-  routes.add('GET /schemas/ids/:id/schema', async (call) => new PlainText((await schemaOf(call)).schema));
-  routes.add('GET /schemas/ids/:id/subjects', (call) => {
+export function schemaRoutes(route: AddRoute): void {
+  route('GET /schemas', listSchemas);
+  route('GET /schemas/types', () => SCHEMA_TYPES);
+  route('GET /schemas/ids/:id', schemaOf);
+  route('GET /schemas/ids/:id/schema', async (call) => Buffer.from((await schemaOf(call)).schema));
+  route('GET /schemas/ids/:id/subjects', (call) => {
     const listed = new Set<string>();
     return usesOf(call, ({ subject }) => (listed.size < listed.add(subject).size ? subject : undefined));
   });
-  routes.add('GET /schemas/ids/:id/versions', (call) => usesOf(call, ({ subject, version }) => ({ subject, version })));
-  routes.add('GET /schemas/guids/:guid', schemaOf);
-  routes.add('GET /schemas/guids/:guid/ids', async (call) => {
+  route('GET /schemas/ids/:id/versions', (call) => usesOf(call, ({ subject, version }) => ({ subject, version })));
+  route('GET /schemas/guids/:guid', schemaOf);
+  route('GET /schemas/guids/:guid/ids', async (call) => {
     const ids = new Map(found(call, await call.read()).map(({ subject, id }) => [contextOf(subject), id]));
     return [...ids].map(([context, id]) => ({ context, id }));
   });
-  routes.add('GET /contexts', async (call) => {
+  route('GET /contexts', async (call) => {
     const all = await call.run(sorted((await call.read()).allContexts()));
     return call.page(all, (each) => (each.startsWith(call.query('contextPrefix') ?? '') ? each : undefined));
   });
-  routes.add('DELETE /contexts/:context', (call) => call.change((state) => deleteContext(state, call.context)));
+  route('DELETE /contexts/:context', (call) => call.change((state) => deleteContext(state, call.context)));
 }
 
 /**

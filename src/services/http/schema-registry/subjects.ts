@@ -16,10 +16,10 @@ import {
 import type { SchemaVersion } from '../../schema-registry/store/records.ts';
 import type { RegistryState } from '../../schema-registry/store/state.ts';
 import { prefixMatcher } from '../../schema-registry/subjects.ts';
-import { type Call, PlainText, type Routes, readOnly, shownVersion } from './call.ts';
+import { type AddRoute, type Call, readOnly, shownVersion } from './call.ts';
 
-export function subjectRoutes(routes: Routes): void {
-  routes.add('GET /subjects', async (call) => {
+export function subjectRoutes(route: AddRoute): void {
+  route('GET /subjects', async (call) => {
     const state = await call.read();
     const isListed = (subject: string): boolean =>
       state.versions(subject).length > 0 ? !call.flag('deletedOnly') : call.flag('deleted') || call.flag('deletedOnly');
@@ -28,16 +28,16 @@ export function subjectRoutes(routes: Routes): void {
     return call.page(all, (subject) => (hasPrefix(subject) && isListed(subject) ? subject : undefined));
   });
 
-  routes.add('POST /subjects/:subject', async (call) => {
+  route('POST /subjects/:subject', async (call) => {
     const state = await call.read();
     return call.shown(state, await call.registry.lookUp(state, call.schemaRequest, call.flag('deleted')));
   });
 
-  routes.add('DELETE /subjects/:subject', (call) =>
+  route('DELETE /subjects/:subject', (call) =>
     call.change((state) => deleteSubject(state, call.subjectIn(state), call.flag('permanent'))),
   );
 
-  routes.add('GET /subjects/:subject/metadata', async (call) => {
+  route('GET /subjects/:subject/metadata', async (call) => {
     const state = await call.read();
     const keys = call.queries('key');
     const values = call.queries('value');
@@ -52,16 +52,16 @@ export function subjectRoutes(routes: Routes): void {
     return call.shown(state, found);
   });
 
-  versionRoutes(routes);
+  versionRoutes(route);
 
-  routes.add('POST /compatibility/subjects/:subject/versions', (call) => compatibility(call));
-  routes.add('POST /compatibility/subjects/:subject/versions/:version', (call) =>
+  route('POST /compatibility/subjects/:subject/versions', (call) => compatibility(call));
+  route('POST /compatibility/subjects/:subject/versions/:version', (call) =>
     compatibility(call, parseVersion(call.param('version'))),
   );
 }
 
-function versionRoutes(routes: Routes): void {
-  routes.add('GET /subjects/:subject/versions', async (call) => {
+function versionRoutes(route: AddRoute): void {
+  route('GET /subjects/:subject/versions', async (call) => {
     const state = await call.read();
     const isOnlyDeleted = call.flag('deletedOnly');
     const isNegative = call.flag('deletedAsNegative');
@@ -72,19 +72,18 @@ function versionRoutes(routes: Routes): void {
     });
   });
 
-  routes.add('POST /subjects/:subject/versions', async (call) => {
+  route('POST /subjects/:subject/versions', async (call) => {
     const { id, version, guid, schemaType, references, metadata, ruleSet, schema } = await register(call);
     return { id, version, guid, schemaType, references, metadata, ruleSet, schema };
   });
 
-  routes.add('GET /subjects/:subject/versions/:version', async (call) => call.shown(...(await versionIn(call))));
+  route('GET /subjects/:subject/versions/:version', async (call) => call.shown(...(await versionIn(call))));
 
-  routes.add(
-    'GET /subjects/:subject/versions/:version/schema',
-    async (call) => new PlainText((await call.shown(...(await versionIn(call)))).schema),
+  route('GET /subjects/:subject/versions/:version/schema', async (call) =>
+    Buffer.from((await call.shown(...(await versionIn(call)))).schema),
   );
 
-  routes.add('GET /subjects/:subject/versions/:version/referencedby', async (call) => {
+  route('GET /subjects/:subject/versions/:version/referencedby', async (call) => {
     const [state, stored] = await versionIn(call, true);
     const referrers = state.referrersOf(stored).filter(({ deleted }) => !deleted || call.flag('deleted'));
     return call.page(
@@ -93,7 +92,7 @@ function versionRoutes(routes: Routes): void {
     );
   });
 
-  routes.add('DELETE /subjects/:subject/versions/:version', (call) => {
+  route('DELETE /subjects/:subject/versions/:version', (call) => {
     const version = parseVersion(call.param('version'));
     return call.change((state) => deleteVersion(state, call.subjectIn(state), version, call.flag('permanent')));
   });
