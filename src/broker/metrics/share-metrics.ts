@@ -82,7 +82,7 @@ export async function shareMetrics({
   }
 
   return [
-    gauge('kafka_server_sharesessioncache_sharesessionscount', 'Share sessions', sessions.size),
+    gauge('kafka_server_sharesessioncache_sharesessionscount', 'Share sessions', sessions.usage.used),
     gauge('kafka_server_sharesessioncache_sharepartitionscount', 'Partitions in share sessions', sessions.partitions),
     counter(
       'kafka_server_sharesessioncache_sharesessionevictions_total',

@@ -64,10 +64,6 @@ export class ShareSessions {
     return { used: this.#size, max: this.#options.maxSessions };
   }
 
-  get size(): number {
-    return this.#size;
-  }
-
   /** The number of partitions in all sessions. */
   get partitions(): number {
     return this.#partitions;

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import { ProcessWatch } from '../../../common/platform/process-watch.ts';
@@ -18,14 +19,10 @@ export interface OpenCounts {
 export type FailedLogins = Record<'invalid' | 'throttled', number>;
 
 /** Response statistics for one method and route. */
-class ResponseCounts {
+interface ResponseCounts {
   readonly labels: { readonly method: string; readonly route: string };
-  readonly times = new TimeHistogram();
-  readonly byStatus = new Map<number, number>();
-
-  constructor(method: string, route: string) {
-    this.labels = { method, route };
-  }
+  readonly times: TimeHistogram;
+  readonly byStatus: Map<number, number>;
 }
 
 /** HTTP server metrics. Collection starts with the first scrape. */
@@ -46,9 +43,12 @@ export class HttpMetrics {
    */
   responded(method: string, route: string, status: number, ms: number): void {
     if (this.#responses === undefined) return;
-    const name = `${method} ${route}`;
-    const responses = this.#responses.get(name) ?? new ResponseCounts(method, route);
-    this.#responses.set(name, responses);
+    const create = (): ResponseCounts => ({
+      labels: { method, route },
+      times: new TimeHistogram(),
+      byStatus: new Map(),
+    });
+    const responses = getOrInsert(this.#responses, `${method} ${route}`, create);
     responses.times.took(ms);
     responses.byStatus.set(status, (responses.byStatus.get(status) ?? 0) + 1);
   }
