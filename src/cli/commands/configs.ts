@@ -3,7 +3,6 @@
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { prepareConfigChange } from '../../admin/changes/configs.ts';
 import { readConfigViews } from '../../admin/config-views.ts';
-import type { Cluster } from '../../client/cluster.ts';
 import { isError, MissingTopicError } from '../../client/errors.ts';
 import { type ConfigChange, type ConfigResource, describeConfigs } from '../../client/resources/configs.ts';
 import { parseConfig, UsageError } from './arguments.ts';
@@ -39,34 +38,7 @@ const DYNAMIC: number[] = [ConfigSource.DYNAMIC_BROKER_CONFIG, ConfigSource.DYNA
  */
 const NOT_SET = [ConfigSource.UNKNOWN, ...DYNAMIC, ConfigSource.STATIC_BROKER_CONFIG, ConfigSource.DEFAULT_CONFIG];
 
-export interface ConfigEntry {
-  readonly name: string;
-  readonly value: string | null;
-  readonly source: string;
-  readonly isSet: boolean;
-  readonly isReadOnly: boolean;
-  readonly isSensitive: boolean;
-  readonly documentation: string | null;
-}
-
-/** Describes a resource's configuration, with each entry's source and flags for display. */
-export async function configEntries(
-  cluster: Cluster,
-  resource: ConfigResource,
-  options?: Parameters<typeof describeConfigs>[2],
-): Promise<ConfigEntry[]> {
-  return (await describeConfigs(cluster, resource, options)).map((config) => ({
-    name: config.name,
-    value: config.value,
-    source: SOURCES[config.configSource] ?? String(config.configSource),
-    isSet: isSetOn(resource.type, config.configSource),
-    isReadOnly: config.readOnly,
-    isSensitive: config.isSensitive,
-    documentation: config.documentation,
-  }));
-}
-
-function isSetOn(type: number, source: number): boolean {
+export function isSetOn(type: number, source: number): boolean {
   // For a broker, both per-broker and cluster-wide dynamic values are treated as explicitly set.
   if (type === ConfigResourceType.BROKER) return DYNAMIC.includes(source);
   return !NOT_SET.includes(source);
@@ -107,16 +79,19 @@ export async function getConfig(
 ): Promise<void> {
   const wanted = resource(typeText, nameText);
   const options = { keys: keys.length === 0 ? null : keys, documentation: flags.doc === true };
-  const entries = await configEntries(cluster, wanted, options).catch(rethrowFor(wanted));
-  const shown = entries.filter(({ isSet }) => flags.all === true || keys.length > 0 || isSet).sort(byText('name'));
+  const entries = await describeConfigs(cluster, wanted, options).catch(rethrowFor(wanted));
+  const shown = entries
+    .filter(({ configSource }) => flags.all === true || keys.length > 0 || isSetOn(wanted.type, configSource))
+    .map((each) => ({ ...each, source: SOURCES[each.configSource] ?? String(each.configSource) }))
+    .sort(byText('name'));
 
   if (output.isJson) {
     output.json(
-      shown.map(({ name, value, source, isReadOnly, documentation }) => ({
+      shown.map(({ name, value, source, readOnly, documentation }) => ({
         name,
         value,
         source,
-        readOnly: isReadOnly,
+        readOnly,
         ...(flags.doc === true ? { documentation } : {}),
       })),
     );

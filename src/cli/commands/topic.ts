@@ -13,6 +13,7 @@ import { prepareTopicChanges } from '../../admin/topic-changes.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/consume/offsets.ts';
 import { MissingTopicError, throwIfTopicFailed } from '../../client/errors.ts';
+import { type DescribedConfig, describeConfigs } from '../../client/resources/configs.ts';
 import { leadersBytes, sumOf } from '../../client/resources/log-dirs.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import { roughly } from '../../common/config/units.ts';
@@ -20,7 +21,7 @@ import { count } from '../../common/text/wording.ts';
 import { parseConfig, parseOffset, parseTopicSelection, UsageError } from './arguments.ts';
 import { type ChangeFlags, runChange } from './change-command.ts';
 import { type MoveFlags, rateOf } from './cluster/balance.ts';
-import { configEntries } from './configs.ts';
+import { isSetOn } from './configs.ts';
 import { requireTerminal } from './confirm.ts';
 import { type Outcome, prepareEach, throwFailures } from './each-name.ts';
 import { byText, type Output, type Row } from './output.ts';
@@ -78,7 +79,7 @@ export async function describeTopics({ cluster, output }: Session, names: readon
   const ends = await listOffsets(cluster, partitions, LATEST_TIMESTAMP);
   const described = [];
   for (const topic of topics) {
-    const configs = await configEntries(cluster, { type: ConfigResourceType.TOPIC, name: topic.name ?? '' });
+    const configs = await describeConfigs(cluster, { type: ConfigResourceType.TOPIC, name: topic.name ?? '' });
     const plain = describe(topic, starts, ends, configs);
     described.push({ ...plain, tiers: await topicTiers(cluster, topic, configs) });
   }
@@ -114,13 +115,14 @@ function describe(
   { name, topicId, partitions }: TopicMetadata,
   starts: ReadonlyMap<string, number>,
   ends: ReadonlyMap<string, number>,
-  configs: readonly { readonly name: string; readonly value: string | null; readonly isSet: boolean }[],
+  configs: readonly DescribedConfig[],
 ) {
   const topic = name ?? '';
+  const own = configs.filter(({ configSource }) => isSetOn(ConfigResourceType.TOPIC, configSource));
   return {
     topic,
     topicId,
-    configs: Object.fromEntries(configs.filter(({ isSet }) => isSet).map((each) => [each.name, each.value])),
+    configs: Object.fromEntries(own.map((each) => [each.name, each.value])),
     partitions: [...partitions]
       .sort((a, b) => a.partitionIndex - b.partitionIndex)
       .map(({ partitionIndex: partition, leaderId, replicaNodes, isrNodes }) => ({
