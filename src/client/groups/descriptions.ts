@@ -4,6 +4,7 @@ import { DESCRIBE_GROUPS, describeGroupsRequest } from '../../../protocol/schema
 import {
   CONSUMER_GROUP_DESCRIBE,
   consumerGroupDescribeRequest,
+  type consumerGroupDescribeResponse,
 } from '../../../protocol/schema/69-consumer-group-describe.ts';
 import { SHARE_GROUP_DESCRIBE, shareGroupDescribeRequest } from '../../../protocol/schema/77-share-group-describe.ts';
 import {
@@ -61,6 +62,10 @@ interface Described extends Omit<Description, 'type'> {
   readonly errorMessage: string | null;
 }
 
+type ConsumerMember = Decoded<typeof consumerGroupDescribeResponse>['groups'][number]['members'][number];
+type DescribedMember = Pick<ConsumerMember, 'memberId' | 'clientId' | 'clientHost'> &
+  Partial<Pick<ConsumerMember, 'instanceId' | 'memberEpoch' | 'subscribedTopicNames'>>;
+
 interface Describer {
   readonly request: Message;
   describe(link: BrokerLink, groupIds: string[]): Promise<Described[]>;
@@ -107,6 +112,24 @@ function commonFields(group: Pick<Described, 'groupId' | 'errorCode' | 'errorMes
   return { groupId, errorCode, errorMessage, state };
 }
 
+/** The fields that several types of group report alike, and null for those that only some types have. */
+function commonMemberFields(member: DescribedMember): Member {
+  const { memberId, instanceId = null, clientId, clientHost: host, memberEpoch: epoch = null } = member;
+  const topics = member.subscribedTopicNames ?? [];
+  return {
+    memberId,
+    instanceId,
+    clientId,
+    host,
+    epoch,
+    topics,
+    pattern: null,
+    partitions: [],
+    target: null,
+    tasks: null,
+  };
+}
+
 async function classicGroups(link: BrokerLink, groupIds: string[]): Promise<Described[]> {
   const { groups } = await link.send(DESCRIBE_GROUPS, { groups: groupIds });
   return groups.map((group) => {
@@ -114,16 +137,10 @@ async function classicGroups(link: BrokerLink, groupIds: string[]): Promise<Desc
     // groups, but with their own metadata formats.
     const hasConsumers = group.protocolType === 'consumer';
     const members = group.members.map((member) => ({
-      memberId: member.memberId,
+      ...commonMemberFields(member),
       instanceId: member.groupInstanceId,
-      clientId: member.clientId,
-      host: member.clientHost,
-      epoch: null,
       topics: hasConsumers ? readSubscription(member.memberMetadata) : [],
-      pattern: null,
       partitions: hasConsumers ? readableAssignment(member.memberAssignment) : [],
-      target: null,
-      tasks: null,
     }));
     return { ...commonFields(group), epoch: null, assignor: group.protocolData, members };
   });
@@ -133,16 +150,10 @@ async function consumerGroups(link: BrokerLink, groupIds: string[]): Promise<Des
   const { groups } = await link.send(CONSUMER_GROUP_DESCRIBE, { groupIds });
   return groups.map((group) => {
     const members = group.members.map((member) => ({
-      memberId: member.memberId,
-      instanceId: member.instanceId,
-      clientId: member.clientId,
-      host: member.clientHost,
-      epoch: member.memberEpoch,
-      topics: member.subscribedTopicNames,
+      ...commonMemberFields(member),
       pattern: member.subscribedTopicRegex || null,
       partitions: partitionsIn(member.assignment),
       target: partitionsIn(member.targetAssignment),
-      tasks: null,
     }));
     return { ...commonFields(group), epoch: group.groupEpoch, assignor: group.assignorName, members };
   });
@@ -152,16 +163,8 @@ async function shareGroups(link: BrokerLink, groupIds: string[]): Promise<Descri
   const { groups } = await link.send(SHARE_GROUP_DESCRIBE, { groupIds });
   return groups.map((group) => {
     const members = group.members.map((member) => ({
-      memberId: member.memberId,
-      instanceId: null,
-      clientId: member.clientId,
-      host: member.clientHost,
-      epoch: member.memberEpoch,
-      topics: member.subscribedTopicNames,
-      pattern: null,
+      ...commonMemberFields(member),
       partitions: partitionsIn(member.assignment),
-      target: null,
-      tasks: null,
     }));
     return { ...commonFields(group), epoch: group.groupEpoch, assignor: group.assignorName, members };
   });
@@ -188,13 +191,8 @@ async function streamsGroups(link: BrokerLink, groupIds: string[]): Promise<Desc
         (sources.get(subtopologyId) ?? []).flatMap((topic) => partitions.map((partition) => ({ topic, partition }))),
       );
     const members = group.members.map(({ assignment, ...member }) => ({
-      memberId: member.memberId,
-      instanceId: member.instanceId,
-      clientId: member.clientId,
-      host: member.clientHost,
-      epoch: member.memberEpoch,
+      ...commonMemberFields(member),
       topics,
-      pattern: null,
       partitions: partitionsOf(assignment.activeTasks),
       target: partitionsOf(member.targetAssignment.activeTasks),
       tasks: {
