@@ -49,7 +49,7 @@ export class ClassicMember implements MemberProtocol {
     this.#cluster = cluster;
     this.#joins = cluster.createChild();
     this.#options = options;
-    this.#leader = new GroupLeader((topics) => cluster.retrying(() => cluster.metadata(topics)), cluster.ports.clock);
+    this.#leader = new GroupLeader(cluster);
   }
 
   get hasId(): boolean {

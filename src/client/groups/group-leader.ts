@@ -1,5 +1,5 @@
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
-import type { Clock } from '../../common/platform/clock.ts';
+import type { Cluster } from '../cluster.ts';
 import { subscriptionsOf, writeAssignment } from './consumer-protocol.ts';
 
 /**
@@ -9,24 +9,18 @@ import { subscriptionsOf, writeAssignment } from './consumer-protocol.ts';
 export const TOPIC_REFRESH_MS = 30_000;
 const MISSING_TOPIC_REFRESH_MS = 1000;
 
-export type DescribeTopics = (names: readonly string[]) => Promise<{
-  readonly topics: readonly { readonly name: string | null; readonly partitions: readonly unknown[] }[];
-}>;
-
 /**
  * Performs the duties of a classic group's leader: assigns partitions to the members and watches for newly added
  * partitions.
  */
 export class GroupLeader {
-  readonly #describe: DescribeTopics;
-  readonly #clock: Clock;
+  readonly #cluster: Cluster;
   /** Partition counts by topic at the last assignment; null if this member is not the leader. */
   #partitionCounts: ReadonlyMap<string, number> | null = null;
   #refreshedMs = 0;
 
-  constructor(describe: DescribeTopics, clock: Clock) {
-    this.#describe = describe;
-    this.#clock = clock;
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
   }
 
   /**
@@ -53,17 +47,16 @@ export class GroupLeader {
   async isOutdated(): Promise<boolean> {
     if (this.#partitionCounts === null) return false;
     const isMissing = [...this.#partitionCounts.values()].includes(0);
-    if (this.#clock.monotonic() - this.#refreshedMs < (isMissing ? MISSING_TOPIC_REFRESH_MS : TOPIC_REFRESH_MS)) {
-      return false;
-    }
+    const refreshMs = isMissing ? MISSING_TOPIC_REFRESH_MS : TOPIC_REFRESH_MS;
+    if (this.#cluster.ports.clock.monotonic() - this.#refreshedMs < refreshMs) return false;
     const before = this.#partitionCounts;
     const now = await this.#count([...before.keys()]);
     return [...now].some(([topic, partitions]) => partitions !== before.get(topic));
   }
 
   async #count(names: readonly string[]): Promise<Map<string, number>> {
-    this.#refreshedMs = this.#clock.monotonic();
-    const { topics } = await this.#describe(names);
+    this.#refreshedMs = this.#cluster.ports.clock.monotonic();
+    const { topics } = await this.#cluster.retrying(() => this.#cluster.metadata(names));
     return new Map(topics.map(({ name, partitions }) => [name ?? '', partitions.length]));
   }
 }
