@@ -8,6 +8,7 @@ import { BackupError, DamagedObject } from '../../admin/backup/archive.ts';
 import { takeBackup } from '../../admin/backup/backup.ts';
 import { listBackups as list, prune, verify } from '../../admin/backup/maintenance.ts';
 import { restore as restoreFrom } from '../../admin/backup/restore.ts';
+import type { RestoreOptions } from '../../admin/backup/restore-options.ts';
 import { takeSlice } from '../../admin/backup/slice.ts';
 import type { SchemaUse } from '../../admin/backup/slice-schemas.ts';
 import type { TransferOptions } from '../../admin/backup/transfer.ts';
@@ -142,41 +143,34 @@ export function pruneBackups(
   });
 }
 
-interface RestoreFlags extends SharedFlags {
+/** The options whose flags have the same name and type. */
+type SameOptions =
+  'replicationFactor' | 'history' | 'allAcls' | 'partialTransactions' | 'skipActiveGroups' | 'allowExpired';
+
+interface RestoreFlags extends SharedFlags, Pick<RestoreOptions, SameOptions> {
   readonly from: string;
   readonly at?: string;
   readonly backup?: string;
   readonly rename?: readonly string[];
   readonly config?: readonly string[];
-  readonly replicationFactor?: number;
   readonly schemas: boolean;
-  readonly history: boolean;
-  readonly allAcls?: boolean;
-  readonly partialTransactions?: boolean;
   readonly partitions?: readonly string[];
   readonly endOffset?: readonly string[];
-  readonly skipActiveGroups?: boolean;
-  readonly allowExpired?: boolean;
 }
 
 export function restore(session: Session, flags: RestoreFlags): Promise<number> {
   const { cluster, output } = session;
-  const { dryRun = false, replicationFactor, partialTransactions } = flags;
+  const { dryRun = false } = flags;
   const options = {
+    ...flags,
     atMs: timeOf('--at', flags.at),
     backupId: flags.backup,
     topics: patternsOf(flags),
     renames: new Map(flags.rename?.map(parseAssignment)),
     configs: new Map(flags.config?.map(parseConfig)),
     schemasTopic: flags.schemas ? flags.schemasTopic : null,
-    history: flags.history,
-    allAcls: flags.allAcls,
-    replicationFactor,
-    partialTransactions,
     partitionCounts: new Map(flags.partitions?.map(partitionCountOf)),
     endOffsets: new Map(flags.endOffset?.map(endOffsetOf)),
-    skipActiveGroups: flags.skipActiveGroups,
-    allowExpired: flags.allowExpired,
     dryRun,
   };
 
