@@ -22,12 +22,7 @@ import {
 import { listMirrorTopics } from './mirror/mirror-topics.ts';
 
 /** An open transaction, as DescribeProducers returns it. */
-interface DescribedTransaction extends OpenTransaction {
-  readonly leader: number;
-  readonly producerEpoch: number;
-  readonly coordinatorEpoch: number;
-  readonly lastSequence: number;
-}
+type DescribedTransaction = Awaited<ReturnType<typeof openTransactions>>[number];
 
 /** Returns the topics that the user can see but not check, because DescribeProducers needs Read. */
 export async function uncheckableTopics(cluster: Cluster): Promise<Set<string>> {
@@ -95,15 +90,12 @@ export async function abortHangingTransaction(cluster: Cluster, transaction: Ope
   }
 }
 
-export async function openTransactions(
-  cluster: Cluster,
-  partitions: readonly TopicPartition[],
-): Promise<DescribedTransaction[]> {
+export async function openTransactions(cluster: Cluster, partitions: readonly TopicPartition[]) {
   const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
   const [failure] = leaderless.values();
   if (failure !== undefined) throw failure;
 
-  const open: DescribedTransaction[] = [];
+  const open = [];
   for (const [leader, led] of byLeader) {
     const topics = byTopic(led).map(([name, indexes]) => ({ name, partitionIndexes: [...new Set(indexes)] }));
     const response = await cluster.toLeader(leader, led, DESCRIBE_PRODUCERS, { topics });

@@ -20,29 +20,15 @@ import { matchTopics } from './topic-patterns.ts';
 
 const { BROKER, TOPIC } = ConfigResourceType;
 
-/** The replication throttles of a cluster. Broker rates apply only to replicas in a topic's throttled replica lists. */
-interface Throttles {
-  /**
-   * Each broker's leader send rate and follower receive rate, in bytes per second. An entry whose `broker` is null
-   * holds the cluster-wide default.
-   */
-  readonly brokers: {
-    readonly broker: number | null;
-    readonly leader: number | null;
-    readonly follower: number | null;
-  }[];
-  /** The throttled replica lists of each topic: `partition:broker,…`, or `*` for all replicas. */
-  readonly topics: { readonly topic: string; readonly leader: string | null; readonly follower: string | null }[];
-}
-
 /**
- * Returns the current replication throttles. Brokers that are down, and brokers and topics without a throttle, are
- * omitted.
+ * Returns each broker's leader send rate and follower receive rate in bytes per second, where a null `broker` is the
+ * cluster-wide default. The rates apply only to the replicas in a topic's lists: `partition:broker,…`, or `*` for all.
+ * Brokers that are down, and brokers and topics without a throttle, are omitted.
  */
-export function listThrottles(cluster: Cluster): Promise<Throttles> {
+export function listThrottles(cluster: Cluster) {
   return cluster.retrying(async () => {
     const { brokers, topics } = await cluster.metadata(null);
-    const rates: Throttles['brokers'] = [];
+    const rates = [];
     for (const broker of [null, ...brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b)]) {
       const configs = await describeConfigs(cluster, { type: BROKER, name: `${broker ?? ''}` }, { keys: RATES });
       const source = broker === null ? ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG : ConfigSource.DYNAMIC_BROKER_CONFIG;

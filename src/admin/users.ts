@@ -10,12 +10,7 @@ import { throwIfFailed } from '../client/errors.ts';
 
 const SALT_BYTES = 16;
 
-export interface User {
-  readonly name: string;
-  readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[];
-}
-
-export async function describeUsers(cluster: Cluster): Promise<User[]> {
+export async function describeUsers(cluster: Cluster) {
   const response = await (await cluster.any()).send(DESCRIBE_USER_SCRAM_CREDENTIALS, { users: null });
   throwIfFailed(response, 'users');
   const names = new Map<number, string>(scramMechanisms.map(({ type, name }) => [type, name]));

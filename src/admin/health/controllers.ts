@@ -2,8 +2,7 @@
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Finding } from '../../../protocol/samsa/broker-reports.ts';
-import { DESCRIBE_QUORUM, type describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
-import type { Decoded } from '../../../protocol/schema/table.ts';
+import { DESCRIBE_QUORUM } from '../../../protocol/schema/55-describe-quorum.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { isError, throwIfFailed } from '../../client/errors.ts';
@@ -13,15 +12,7 @@ import type { Brokers } from './partition-health.ts';
 import { isSilent, type QuorumHealth, type QuorumReplica } from './quorum-health.ts';
 import { CAUSES } from './root-causes.ts';
 
-type QuorumResponse = Decoded<typeof describeQuorumResponse>;
-type QuorumState = QuorumResponse['topics'][number]['partitions'][number];
-
-interface Quorum extends QuorumState {
-  /** Each voter's listener host, by node ID. Empty before DescribeQuorum v2. */
-  readonly voterHosts: ReadonlyMap<number, string>;
-  /** The listener endpoints of each voter in the controller quorum. */
-  readonly nodes: QuorumResponse['nodes'];
-}
+type Quorum = Awaited<ReturnType<typeof quorumOf>>;
 
 /**
  * Returns the state of the controller quorum, or a health finding that explains why the state could not be retrieved.
@@ -76,7 +67,7 @@ export async function quorumOrReason(
   }
 }
 
-export function replicaOf(state: QuorumState['currentVoters'][number]): QuorumReplica {
+export function replicaOf(state: Quorum['currentVoters'][number]): QuorumReplica {
   return {
     nodeId: state.replicaId,
     directoryId: state.replicaDirectoryId,
@@ -104,8 +95,11 @@ async function roleOf(
   return configs.some(({ value }) => value === 'true') ? 'spare' : 'controller';
 }
 
-/** The replication state of the metadata log, as seen by the active controller. */
-export async function quorumOf(cluster: Cluster, signal?: AbortSignal): Promise<Quorum> {
+/**
+ * The replication state of the metadata log, as seen by the active controller. `nodes` has the voters' listeners, and
+ * `voterHosts` their hosts by node ID. Both are empty before DescribeQuorum v2.
+ */
+export async function quorumOf(cluster: Cluster, signal?: AbortSignal) {
   const topics = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
   const response = await (await cluster.any()).send(DESCRIBE_QUORUM, { topics }, { signal });
   throwIfFailed(response, 'the quorum');
