@@ -1,6 +1,6 @@
 import { type Acl, AclPermission, ResourceType } from '../../../protocol/acls.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { isError } from '../../client/errors.ts';
 import { deleteAcls, filterFor } from '../acls.ts';
 import { aclKey, addAcls, confinerTo, isPattern, readAcls } from '../copy/acls.ts';
 import { mapInSlices } from '../copy/limits.ts';
@@ -40,7 +40,7 @@ export class AclSync {
     this.#sourceAcls = null;
     if (this.#scope === 'none') return;
     const all = await readAcls(this.#source, { isPermissionRequired: true }).catch((failure) => {
-      if (!(failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED')) throw failure;
+      if (!isError(failure, 'CLUSTER_AUTHORIZATION_FAILED')) throw failure;
       notes.push("ACLs are not copied, because the source's user lacks DESCRIBE on the cluster");
       return null;
     });
@@ -130,7 +130,7 @@ export class AclSync {
         if (acls.length > 0) await deleteAcls(this.#destination, acls.map(filterFor));
         return;
       } catch (failure) {
-        if (acls.length === 1 || !(failure instanceof KafkaError && failure.error === 'INVALID_REQUEST')) throw failure;
+        if (acls.length === 1 || !isError(failure, 'INVALID_REQUEST')) throw failure;
       }
     }
     const half = Math.ceil(acls.length / 2);

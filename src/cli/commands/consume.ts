@@ -11,6 +11,7 @@ import { type OffsetSpec, parseTime } from '../../client/consume/offset-spec.ts'
 import type { Isolation } from '../../client/consume/offsets.ts';
 import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../../client/consume/partition-reader.ts';
 import { MissingPartitionError } from '../../client/consume/start.ts';
+import { ignoring } from '../../client/errors.ts';
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import { count } from '../../common/text/wording.ts';
 import { ExitCode } from '../exit-code.ts';
@@ -125,12 +126,9 @@ function isEndless(flags: ConsumeFlags): boolean {
 
 /** A topic returns no records until its restore is complete, so `--exit-at-end` would never reach its end. */
 async function reportRestores({ cluster, stderr }: Session, topics: readonly string[], flags: ConsumeFlags) {
-  const mirrors = await listMirrorTopics(cluster, topics).catch((failure: unknown) => {
-    // A consumer need not have the permission to describe configs.
-    if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return [];
-    throw failure;
-  });
-  for (const { name } of mirrors.filter(isBeingRestored)) {
+  // A consumer need not have the permission to describe configs.
+  const mirrors = await listMirrorTopics(cluster, topics).catch(ignoring('TOPIC_AUTHORIZATION_FAILED'));
+  for (const { name } of mirrors?.filter(isBeingRestored) ?? []) {
     const message = `${name} cannot be read yet, because its restore is running or was interrupted. ${UNFINISHED_RESTORE_ADVICE}`;
     if (flags.exitAtEnd === true) throw new KafkaError('OFFSET_NOT_AVAILABLE', message);
     stderr.write(`samsa: waiting: ${message}\n`);
