@@ -68,10 +68,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
   const httpUrls = new Map<number, string>();
   const hasDefaultHttp =
     httpPort === undefined && defaults.includes(`${HTTP_LISTENERS}${config.original('http.listeners')}`);
-  let onAllStarted = (): void => {};
-  const allStarted = new Promise<void>((resolve) => {
-    onAllStarted = resolve;
-  });
+  const { promise: allStarted, resolve: onAllStarted } = Promise.withResolvers<void>();
   const supervisor = new Supervisor({
     nodeIds: nodes.map(({ nodeId }) => nodeId),
     launch(nodeId) {

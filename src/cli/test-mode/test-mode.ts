@@ -50,16 +50,17 @@ const TEST_DEFAULTS = [
 /** Resolves to the exit code once the brokers have stopped or failed to start. */
 export async function runTestMode(options: TestModeOptions): Promise<number> {
   const { stdout, stderr, signals } = options;
-  let stop = (): void => {};
-  const stopped = new Promise<void>((resolve) => {
-    stop = resolve;
-  });
-  const stopSignals = new StopSignals(signals, stop, (signal) => signals.exit(exitCodeOf(signal)));
+  const { promise: stopped, resolve: stop } = Promise.withResolvers<void>();
+  const stopSignals = new StopSignals(
+    signals,
+    () => stop(),
+    (signal) => signals.exit(exitCodeOf(signal)),
+  );
   const stopWatching = watchParent(options.parentPid, stop);
 
   // Stop if standard output fails, which happens when the parent process dies. If nobody can read the line that
   // announces the broker's addresses, nobody can use the broker either.
-  stdout.on('error', stop);
+  stdout.on('error', () => stop());
   stderr.on('error', () => {});
 
   let target: Target | undefined;
