@@ -195,19 +195,11 @@ export interface PruneOptions extends TransferOptions {
   readonly dryRun?: boolean | undefined;
 }
 
-export interface PruneResult {
-  readonly kept: readonly string[];
-  readonly deleted: readonly string[];
-  readonly deletedSegments: number;
-  readonly freedBytes: number;
-  readonly warnings: readonly string[];
-}
-
 /**
  * Verifies the backups that will be kept. Then deletes the old backups, along with the segments that no remaining
  * backup needs.
  */
-export async function prune(store: Store, options: PruneOptions): Promise<PruneResult> {
+export async function prune(store: Store, options: PruneOptions) {
   const archive = new Archive(store);
   const { ids, clusterId, damagedIndex } = await archive.contents();
   if (damagedIndex !== undefined) {

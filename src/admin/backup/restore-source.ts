@@ -38,6 +38,7 @@ import {
   segmentKey,
 } from './archive.ts';
 import type { Warn } from './cluster-state.ts';
+import type { RestoreOptions } from './restore-options.ts';
 import type { Advance } from './transfer.ts';
 
 export interface SourceSegment {
@@ -133,18 +134,11 @@ export async function readArchivedRegistry(
   return snapshot;
 }
 
-interface BackupChoice {
-  readonly atMs?: number | undefined;
-  readonly backupId?: string | undefined;
-  readonly topics?: readonly string[] | undefined;
-  readonly signal: AbortSignal;
-}
-
 /** Assembles the source of a restore from the main backup and its predecessor. See the rule at the top of this file. */
 export async function backupSource(
   archive: Archive,
   { ids, damagedIndex }: Contents,
-  { atMs, backupId, topics: patterns = [], signal }: BackupChoice,
+  { atMs, backupId, topics: patterns = [], signal }: Pick<RestoreOptions, 'atMs' | 'backupId' | 'topics' | 'signal'>,
 ): Promise<RestoreSource> {
   const { name } = archive.store;
   if (ids.length === 0) throw new BackupError(`${name} has no complete backup`);

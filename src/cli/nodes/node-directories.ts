@@ -11,11 +11,10 @@ import { voterAt } from '../../broker/metadata/directories/write-metadata.ts';
 import { NEW_CLUSTER_VERSION } from '../../broker/metadata/releases.ts';
 import { controllerCount } from '../../common/config/cluster-size.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
-import type { Clock } from '../../common/platform/clock.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import { type FileSystem, replacedBy } from '../../common/platform/files/file-system.ts';
 import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
-import { type Random, randomUuid } from '../../common/platform/random.ts';
+import { randomUuid } from '../../common/platform/random.ts';
 import {
   directoryOf,
   firstNodeOf,
@@ -116,12 +115,6 @@ export function namesIn(fs: FileSystem, directory: string): string[] {
   }
 }
 
-interface FormatPorts {
-  readonly fs: FileSystem;
-  readonly clock: Clock;
-  readonly random: Random;
-}
-
 /** The initial metadata of a new cluster. */
 export type Bootstrap = Pick<FormatOptions, 'clusterId' | 'metadataVersion' | 'features' | 'scram'>;
 
@@ -148,7 +141,7 @@ function refuseScramWithoutUsers({ listeners, interBrokerListenerName }: BrokerC
 export async function formatNodes(
   config: BrokerConfig,
   nodes: readonly NodePlan[],
-  ports: FormatPorts,
+  ports: Pick<FormatOptions, 'fs' | 'clock' | 'random'>,
   machine?: Machine,
   bootstrap = DEFAULT_BOOTSTRAP,
 ): Promise<string[]> {
