@@ -76,13 +76,15 @@ export function addChaosOptions(command: Command): Command {
 }
 
 const CALL = /^[A-Z]+ \/[^\s?]*$/;
-const TOPIC_OR_TABLE = /^[\w.-]+$/;
+const OUTPUT = new RegExp(`^[\\w.-]+$|${CALL.source}`);
+const OUTPUT_FORMS = 'a topic, a table such as state.orders, or a call such as POST /orders/*/refund';
 
 const field = scopedListOf(
   new RegExp(`^(key|value|headers)(\\..+)?$|^(state|api)\\..+$|${CALL.source}`),
   'key, value or headers, a part such as value.createdAt, state.3 or api.body.at, or a call such as POST /metrics',
   splitIgnore,
 );
+const deadLetters = listOf(OUTPUT, OUTPUT_FORMS);
 const forwarding = listOf(/^\d{1,5}:.+:\d{1,5}$/, 'a free port and an address, such as 15432:localhost:5432');
 const api = listOf(/^\d{1,5}(:.+:\d{1,5})?$/, 'a free port, such as 18080, or 18080:localhost:9000 for your own mock');
 const problem = scopedListOf(
@@ -93,8 +95,8 @@ const rejected = scopedListOf(new RegExp(`^(${PROBLEMS.join('|')})(:[a-z-]+)?$`)
 
 function listOf(pattern: RegExp, expected: string): (text: string, earlier: string[] | undefined) => string[] {
   return (text, earlier) => {
-    if (pattern.test(text)) return collect(text, earlier);
-    throw new InvalidArgumentError(`Expected ${expected}.`);
+    check(text, pattern, expected);
+    return collect(text, earlier);
   };
 }
 
@@ -102,27 +104,14 @@ function listOf(pattern: RegExp, expected: string): (text: string, earlier: stri
 function scopedListOf(pattern: RegExp, expected: string, split = splitScope): ReturnType<typeof listOf> {
   return (text, earlier) => {
     const { subject, output } = split(text);
-    if (!pattern.test(subject)) {
-      throw new InvalidArgumentError(`Expected ${expected}.`);
-    }
-    if (output !== undefined) {
-      checkOutput(output);
-    }
+    check(subject, pattern, expected);
+    if (output !== undefined) check(output, OUTPUT, OUTPUT_FORMS);
     return collect(text, earlier);
   };
 }
 
-function deadLetters(text: string, earlier: string[] | undefined): string[] {
-  checkOutput(text);
-  return collect(text, earlier);
-}
-
-function checkOutput(name: string): void {
-  if (!TOPIC_OR_TABLE.test(name) && !CALL.test(name)) {
-    throw new InvalidArgumentError(
-      'Expected a topic, a table such as state.orders, or a call such as POST /orders/*/refund.',
-    );
-  }
+function check(text: string, pattern: RegExp, expected: string): void {
+  if (!pattern.test(text)) throw new InvalidArgumentError(`Expected ${expected}.`);
 }
 
 function state(text: string, earlier: string[] | undefined): string[] {
