@@ -100,9 +100,9 @@ async function willRead(
   if (hasState(state)) return true;
   if (topic !== name) return false;
 
-  // A queue reads the topic with its name, unless it has subscribed to others.
+  // A queue reads the topic with its name, unless it has subscribed to others. Its first worker may be subscribing now.
   for (const other of image().topicsByName.values()) {
-    const isOwn = other.name === retryTopicOf(name) || holdsBrokerState(other.name);
+    const isOwn = other.name === name || other.name === retryTopicOf(name) || holdsBrokerState(other.name);
     if (!isOwn && (await isSubscribedTo(other.id))) return false;
   }
   return true;
