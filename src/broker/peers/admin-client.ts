@@ -21,7 +21,8 @@ export function openClient(
   // The broker itself is the client, and its jobs end with the executor.
   const requester = { client: '', signal: new AbortController().signal };
   const excerpts = excerptsBy(executor, broker.samsaMaxDecompressedBatchBytes)(requester);
-  const excerpt: Excerpt = (batch, limits) => excerpts(batch, { ...limits, maxRecordBytes: MAX_RECORD_BYTES });
+  const excerpt: Excerpt = (batch, limits) =>
+    excerpts(batch, { ...limits, maxRecordBytes: limits.maxRecordBytes ?? MAX_RECORD_BYTES });
   return new Cluster(config, { clock, random, network, timeBudget, excerpt }, open);
 }
 

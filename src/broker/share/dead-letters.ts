@@ -90,8 +90,11 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly createTopic: (name: string, configs: readonly { name: string; value: string }[]) => Promise<void>;
   /** Sends a batch to the partition leader with acks=all. Rejects with a `KafkaError` on failure. */
   readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
-  /** Resolves with those of the offsets that already have a letter. Rejects if that may be known later. */
-  readonly findWritten: (search: LetterSearch) => Promise<number[]>;
+  /**
+   * Resolves with those of the offsets that already have a letter, or with undefined if that needs `maxRecordBytes`.
+   * Rejects if it may be known later.
+   */
+  readonly findWritten: (search: LetterSearch) => Promise<number[] | undefined>;
 }
 
 /** A search for the letters of one share partition. */
@@ -103,6 +106,7 @@ export interface LetterSearch {
   readonly source: string;
   readonly partition: number;
   readonly offsets: readonly OffsetRange[];
+  readonly maxRecordBytes?: number;
 }
 
 /**
@@ -210,8 +214,13 @@ async function writtenLetters(dead: DeadRecords, topic: string, ports: DeadLette
   const { partition } = dead.partition.topicPartition;
   const target = { topic, partition: partition % (ports.image().topicsByName.get(topic)?.partitions.size ?? 1) };
   const search = { queue: dead.group.id, target, source: sourceOf(dead), partition, offsets: dead.runs };
+  const maxRecordBytes = JOB_SIZES.at(-1)!;
+  const findLarge = () => ports.findWritten({ ...search, maxRecordBytes });
+  const found =
+    (await ports.findWritten(search)) ??
+    (await ports.memory.run(dead.group.client, findLarge, { signal: dead.signal, weight: maxRecordBytes }));
   const written = new IntegerSet();
-  for (const offset of await ports.findWritten(search)) written.add(offset);
+  for (const offset of found ?? []) written.add(offset);
   return written;
 }
 

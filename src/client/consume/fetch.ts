@@ -70,6 +70,8 @@ export interface FetchOptions {
    * are counted but not returned.
    */
   readonly wants?: ((batches: Buffer) => Promise<boolean>) | undefined;
+  /** Replaces the size limit for a record that a broker's own client has. */
+  readonly maxRecordBytes?: number | undefined;
   /** Whether to skip a record that is too large for an in-process client, instead of failing with MESSAGE_TOO_LARGE. */
   readonly skipsOversized?: boolean;
   /** Whether to return the verified batches as they are stored, instead of their messages. */
@@ -294,7 +296,13 @@ async function sendFetch(cluster: Cluster, leader: number, options: FetchOptions
 async function withMessages(
   { position, abortedTransactions, endOffset, highWatermark }: PartitionResult,
   stored: Buffer,
-  { maxMessages = Number.POSITIVE_INFINITY, maxBytes = DEFAULT_MAX_BYTES, wants, asStored }: FetchOptions,
+  {
+    maxMessages = Number.POSITIVE_INFINITY,
+    maxBytes = DEFAULT_MAX_BYTES,
+    maxRecordBytes,
+    wants,
+    asStored,
+  }: FetchOptions,
   unpacker: Unpacker,
 ): Promise<FetchedPartition> {
   const { topic, partition } = position;
@@ -322,7 +330,7 @@ async function withMessages(
     };
   }
 
-  const wanted = { topic, fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
+  const wanted = { topic, fromOffset: position.offset, maxRecords: maxMessages, maxBytes, maxRecordBytes };
   const isAborted = abortedTransactions === null ? undefined : abortedFilter(abortedTransactions);
   const bytes = await unpacker.uncompressed(stored, wanted, isAborted);
 

@@ -279,10 +279,10 @@ export async function* chunksOf(
   cluster: Cluster,
   log: DeadLetterLog,
   wanted: Offsets,
-  scale = 1,
+  { scale = 1, maxRecordBytes }: { readonly scale?: number; readonly maxRecordBytes?: number | undefined } = {},
 ): AsyncGenerator<Chunk> {
   const { topic, queue } = log;
-  const limits = { maxBytes: scale * CHUNK_BYTES, maxObjects: scale * QUEUE_MAX_OBJECTS };
+  const limits = { maxBytes: scale * CHUNK_BYTES, maxObjects: scale * QUEUE_MAX_OBJECTS, maxRecordBytes };
   for (let [partition, left] of wanted.entries()) {
     while (left.length > 0) {
       const offset = left[0]![0];

@@ -337,7 +337,7 @@ class Resolution {
     const scale = cluster.ports.timeBudget === undefined ? OWN_PROCESS_CHUNK_SCALE : 1;
     while (left.some((ranges) => ranges.length > 0)) {
       this.#signal?.throwIfAborted();
-      const chunk: Chunk = (await cluster.retrying(() => chunksOf(cluster, log, left, scale).next())).value;
+      const chunk: Chunk = (await cluster.retrying(() => chunksOf(cluster, log, left, { scale }).next())).value;
       const { partition, letters } = chunk;
       const covered = await this.#resolve(chunk);
       for (const [start, end] of places === undefined ? [] : without(covered, rangesOf(letters))) {

@@ -39,7 +39,7 @@ export interface ExcerptLimits {
    * The size limit for a record. The excerpt stops before a larger record, or fails with
    * MESSAGE_TOO_LARGE if that record is at `fromOffset`.
    */
-  readonly maxRecordBytes?: number;
+  readonly maxRecordBytes?: number | undefined;
 }
 
 /**

@@ -26,6 +26,14 @@ it('every job is completed, waiting or a dead letter', { ...forSeeds(SEEDS), tag
   for (const { jobs } of await overSeeds(SEEDS, runJobs)) expect(jobs).toBeGreaterThan(0);
 });
 
+it("retention spares the jobs while a queue's first worker subscribes", forSeeds(1), async () => {
+  await runJobs(920);
+});
+
+it('a broker finds the letter of a very large job after a crash', { ...forSeeds(1), tags: 'long' }, async () => {
+  await runJobs(463);
+});
+
 describe.skipIf(process.env.SEED !== undefined)('the simulation of queues detects the planted bug:', () => {
   const [first, ...others] = Object.entries(plantedJobBugs);
   it(first![0], forSeeds(PLANTED_SEEDS), async () => {

@@ -5,7 +5,7 @@ import { LIST_OFFSETS } from '../../../../protocol/schema/02-list-offsets.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
-import { chunksOf, dlqHeader, findLog, headerOf } from '../../../client/share/dead-letter-log.ts';
+import { chunksOf, dlqHeader, findLog, headerOf, isStandIn } from '../../../client/share/dead-letter-log.ts';
 import { contains, merged, type Range } from '../../../client/share/offset-ranges.ts';
 import type { LetterSearch } from '../../share/dead-letters.ts';
 
@@ -15,7 +15,7 @@ const MAX_OFFSETS = 50_000;
 const MAX_BYTES = 256 * 1024 ** 2;
 
 /** Resolves with nothing if the broker may not read the topic, because a second letter is better than none. */
-export function findWrittenLetters(cluster: Cluster, search: LetterSearch): Promise<number[]> {
+export function findWrittenLetters(cluster: Cluster, search: LetterSearch): Promise<number[] | undefined> {
   return searchBackwards(cluster, search).catch((failure: unknown) => {
     if (isTransientFailure(failure)) throw failure;
     return [];
@@ -23,7 +23,8 @@ export function findWrittenLetters(cluster: Cluster, search: LetterSearch): Prom
 }
 
 /** A share partition writes its letters in rounds, so the search ends at a letter of an earlier round. */
-async function searchBackwards(cluster: Cluster, { queue, target, source, partition, offsets }: LetterSearch) {
+async function searchBackwards(cluster: Cluster, search: LetterSearch) {
+  const { queue, target, source, partition, offsets, maxRecordBytes } = search;
   const found: number[] = [];
   const log = await findLog(cluster, queue);
   const bounds = log?.topic === target.topic ? log.bounds[target.partition] : undefined;
@@ -36,7 +37,8 @@ async function searchBackwards(cluster: Cluster, { queue, target, source, partit
   for (let end = logEnd, bytes = 0; end > start && bytes < MAX_BYTES && !hasEarlierRound; end -= OFFSETS_PER_STEP) {
     const step: Range = [Math.max(start, end - OFFSETS_PER_STEP), end];
     const ranges = log.bounds.map((_, at) => (at === target.partition ? [step] : []));
-    for await (const chunk of chunksOf(cluster, log, ranges)) {
+    for await (const chunk of chunksOf(cluster, log, ranges, { maxRecordBytes })) {
+      if (maxRecordBytes === undefined && chunk.letters.some(isStandIn)) return undefined;
       bytes += chunk.bytes;
       for (const letter of chunk.letters) {
         if (headerOf(letter, SOURCE_HEADER) !== source || dlqHeader(letter, 'partition') !== String(partition)) {
