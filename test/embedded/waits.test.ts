@@ -69,7 +69,8 @@ test('kafkajs is one member after a reset of a cluster, although each broker mak
     const describe = ({ client }: ClusterBroker) => client.request(DESCRIBE_GROUPS, 5, { groups: [groupId] });
     const responses = await Promise.all(cluster.brokers.map(describe));
     expect(responses.flatMap(({ groups }) => groups[0]!.members)).toHaveLength(1);
-    expect(received.toSorted()).toEqual(orders.map(({ value }) => value));
+    // Each of its joins makes kafkajs drop its positions, so it may handle a record twice.
+    expect(new Set(received)).toEqual(new Set(orders.map(({ value }) => value)));
   }
 });
 
