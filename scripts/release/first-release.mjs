@@ -128,7 +128,7 @@ ${shell(
     ],
     ['deploy/kubernetes.yaml', /^# +docker build .*\n/m, ''],
     ['docs/guides/operating/kubernetes.md', /^docker build .*\n| --set image\.repository=REGISTRY\/samsa/gm, ''],
-    ['docs/guides/operating/kubernetes.md', /\. From a \[clone\].*/, ':'],
+    ['docs/guides/operating/kubernetes.md', /\. Build the image and install the chart from a \[clone.*/, ':'],
     ['docs/guides/operating/kubernetes.md', /(?<=^helm install samsa )deploy\/chart/gm, chart],
     [
       'docs/guides/operating/kubernetes.md',

@@ -15,7 +15,7 @@ test.each([
   [
     '/produce',
     { topic: 't', whatever: 1 },
-    'the body has no property "whatever"; it may have topic, key, value, headers, partition, timestamp, delayMs, at, records, partitioner, ordered, keySchema, valueSchema',
+    'the body has no property "whatever"; it may have topic, key, value, headers, partition, timestamp, delayMs, at, records, partitioner, ordered, keySchema, valueSchema, preview',
   ],
   [
     '/produce',

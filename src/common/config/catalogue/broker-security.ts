@@ -193,7 +193,12 @@ export const securityKeys = {
     update: 'per-broker',
     description: 'The file with the CA certificates that verify clients and other nodes.',
   },
-  'ssl.truststore.password': { type: 'PASSWORD', default: null, update: 'per-broker' },
+  'ssl.truststore.password': {
+    type: 'PASSWORD',
+    default: null,
+    update: 'per-broker',
+    description: 'The password of a JKS or PKCS12 truststore.',
+  },
   'ssl.truststore.type': {
     type: 'STRING',
     default: 'JKS',
