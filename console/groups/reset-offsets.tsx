@@ -1,5 +1,6 @@
 import { NativeSelect, TextInput } from '@mantine/core';
 import { useMemo, useState } from 'react';
+import { RETRY_TOPIC_PREFIX } from '../../protocol/samsa/scheduling.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
 import { type ResetOffset, resetOffsets } from '../api/groups.ts';
 import { countPartitions } from '../api/topics.ts';
@@ -41,6 +42,11 @@ export function useSeenTopics(group: string, current: readonly string[]): string
   return [...seen.topics].sort();
 }
 
+/** Rewinding a queue's retry topic would run each job once more for each of its failed attempts. */
+function isOffered(topic: string): boolean {
+  return !topic.startsWith('_') && !topic.startsWith(RETRY_TOPIC_PREFIX);
+}
+
 /** A dialog for resetting a group's offsets. It previews the new offsets while the user chooses where to reset to. */
 export function ResetOffsets({ group, members, topics: seen, note, onClose, onDone }: ResetOffsetsProps) {
   const [target, setTarget] = useState<Target | ''>('');
@@ -51,7 +57,7 @@ export function ResetOffsets({ group, members, topics: seen, note, onClose, onDo
   const { data: partitionCounts, failure, reload } = useLoaded('partition counts', countPartitions);
   // A consumer can subscribe to a topic that does not exist.
   const topics = seen.filter((name) => partitionCounts?.has(name) ?? true);
-  const others = [...(partitionCounts?.keys() ?? [])].filter((name) => !topics.includes(name) && !name.startsWith('_'));
+  const others = [...(partitionCounts?.keys() ?? [])].filter((name) => !topics.includes(name) && isOffered(name));
   const topic = chosen ?? (topics.length === 1 ? topics[0]! : '');
   const partitions = Array.from({ length: partitionCounts?.get(topic) ?? 0 }, (_, at) => String(at));
 
