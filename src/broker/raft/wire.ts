@@ -35,7 +35,7 @@ export type ExchangeTable = { readonly [A in RaftApi]: Exchange<A> };
 
 const KRAFT_VERSION = 'kraft.version';
 
-/** Type-checks an exchange against its schemas, then erases the schema types. */
+/** Type-checks an exchange against its schemas, then erases their types, so that one table can hold every API. */
 function exchange<A extends RaftApi, Req extends Message, Res extends Message>(
   api: readonly [Req, Res],
   conversions: NoInfer<Omit<Exchange<A, Req, Res>, 'api'>>,

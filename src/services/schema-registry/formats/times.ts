@@ -77,9 +77,9 @@ export class TimeConverter {
     const after = offsetOf(ms + DAY_MS);
     if (before === after) return before;
 
-    const [offset, second] = [before, after].filter((each) => offsetOf(Date.parse(local + each)) === each);
-    if (offset !== undefined && second === undefined) return offset;
-    const problem = offset === undefined ? 'does not exist' : 'occurs twice';
+    const possible = [before, after].filter((each) => offsetOf(Date.parse(local + each)) === each);
+    if (possible.length === 1) return possible[0]!;
+    const problem = possible.length === 0 ? 'does not exist' : 'occurs twice';
     throw invalidValue(`${path} is a time that ${problem}, because the clocks change: add ${before} or ${after} to it`);
   }
 }
