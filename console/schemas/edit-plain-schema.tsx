@@ -1,5 +1,4 @@
 import { NativeSelect, TextInput } from '@mantine/core';
-import { sampleOf } from '../api/messages.ts';
 import { listSubjects, type PlainSchema, setPlainSchema } from '../api/schemas.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
@@ -22,13 +21,6 @@ interface EditPlainSchemaProps {
   readonly onClose: () => void;
 }
 
-/** Without a saved framing, the broker reads any but writes none, which the consumers of a framed topic cannot read. */
-async function saveFraming(topic: string, part: 'key' | 'value', saved: PlainSchema): Promise<void> {
-  const used = (await sampleOf(topic)).flatMap((each) => each[`${part}Schema`] ?? []).filter(({ plain }) => plain);
-  const [framing, ...others] = new Set(used.map((each) => each.framing));
-  if (framing !== undefined && others.length === 0) await setPlainSchema(`${topic}-${part}`, { ...saved, framing });
-}
-
 /** Sets, changes or removes the schema of a topic's keys or values that have no schema ID. */
 export function EditPlainSchema({ topic, part, initial, onSaved, onClose }: EditPlainSchemaProps) {
   const { data: subjects = [] } = useLoaded('subjects', listSubjects);
@@ -47,7 +39,6 @@ export function EditPlainSchema({ topic, part, initial, onSaved, onClose }: Edit
       ...(framing && { framing }),
     };
     await setPlainSchema(`${topic}-${part}`, subject === '' ? null : choice);
-    if (subject !== '' && framing === '') await saveFraming(topic, part, choice);
     notify(`${subject === '' ? 'Removed' : 'Saved'} the plain ${part} schema of ${topic}`);
     onSaved();
     onClose();

@@ -4,7 +4,6 @@
  */
 import { extname } from 'node:path';
 import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
-import { ignoring } from '../../client/errors.ts';
 import type { Reference } from '../../client/schemas/schema-content.ts';
 import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { shellCommand } from '../../common/text/wording.ts';
@@ -18,7 +17,7 @@ import { ExitCode } from '../exit-code.ts';
 import { readTextArgument, UsageError } from './arguments.ts';
 import { type ChangeFlags, showDryRun } from './change-command.ts';
 import { isConfirmed } from './confirm.ts';
-import { choiceOf, type PlainSchemaFlags, plainChoiceOf, registryOf, sharedFraming, TASK_OPTIONS } from './schemas.ts';
+import { choiceOf, type PlainSchemaFlags, plainChoiceOf, registryOf, TASK_OPTIONS } from './schemas.ts';
 import type { Session } from './session.ts';
 import { brokerSetting, type ForceFlag, schemasTopicOf } from './system-topics.ts';
 
@@ -179,11 +178,6 @@ export async function useSchema(session: Session, topic: string, name: string | 
     await cluster.topic(topic);
     if (flags.dryRun) return showDryRun(session, [`Use ${name} for the ${part}s of ${topic}`]);
     saved = await save('files' in choice ? choice : { ...choice, subject: choice.subject ?? name });
-  }
-  // Without a saved framing, Samsa would write values that the consumers of a framed topic cannot read.
-  if (name !== undefined && saved !== null && framing === undefined) {
-    const found = await sharedFraming(cluster, topic, part, flags).catch(ignoring('TOPIC_AUTHORIZATION_FAILED'));
-    if (found !== undefined) saved = await save({ ...saved, framing: found });
   }
 
   output.json({ topic, part, plainSchema: saved });

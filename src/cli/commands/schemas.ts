@@ -1,7 +1,6 @@
 /** Turns the schema options of the commands into a codec. */
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { PartitionReader } from '../../client/consume/partition-reader.ts';
 import type { Message } from '../../client/messages.ts';
 import { TimeBudget } from '../../common/async/time-budget.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
@@ -10,9 +9,8 @@ import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts
 import { LazyRegistry, type RecordCodec } from '../../services/records/codec.ts';
 import type { ConversionOptions } from '../../services/schema-registry/formats/conversion.ts';
 import type { Choice, Choices, SchemaValues } from '../../services/schema-registry/values.ts';
-import type { Framing, MessagePart, PlainUse, SchemaChoice } from '../../services/schema-registry/wire.ts';
+import type { Framing, PlainUse, SchemaChoice } from '../../services/schema-registry/wire.ts';
 import { UsageError } from './arguments.ts';
-import { schemasTopicOf } from './system-topics.ts';
 
 export interface PlainSchemaFlags {
   /** The schema of values without a schema ID: a file, a subject name, or `SUBJECT@VERSION`. */
@@ -82,22 +80,6 @@ export async function encoderOf(
   const options = { maxBytes: MAX_ENCODED_BYTES, where: () => 'the ', conversion: flags };
   await encode([], options);
   return { schemas, encode: (messages, onMisfit) => encode(messages, { ...options, onMisfit }) };
-}
-
-/** The framing that a topic's latest records share, when they are decoded with its plain schema. */
-export async function sharedFraming(
-  cluster: Cluster,
-  topic: string,
-  part: MessagePart,
-  flags: Pick<SchemaFlags, 'schemasTopic'>,
-): Promise<Framing | undefined> {
-  const reader = new PartitionReader(cluster);
-  await reader.open(topic, { kind: 'fromEnd', count: 10 });
-  const messages = await reader.read({ maxMessages: 100, maxBytes: MAX_VALUE_BYTES, maxWaitMs: 0, rotation: 0 });
-  const codec = await decoderOf(cluster, [], { schemasTopic: flags.schemasTopic ?? (await schemasTopicOf(cluster)) });
-  const used = (await Array.fromAsync(codec.decode(messages))).flat().flatMap((each) => each[`${part}Schema`] ?? []);
-  const [framing, ...others] = new Set(used.filter(({ plain }) => plain).map((each) => each.framing));
-  return others.length === 0 ? framing : undefined;
 }
 
 /** Whether the flags name a schema to encode the keys or values with. */

@@ -2,16 +2,13 @@ import type { Cluster } from '../../client/cluster.ts';
 import { sourceOf } from '../schema-registry/parser.ts';
 import { saveChoice } from '../schema-registry/plain-schemas.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
-import { type SavedChoice, savedChoice } from '../schema-registry/saved-choice.ts';
+import { type SavedChoice, savedChoice, type TopicPart } from '../schema-registry/saved-choice.ts';
 import type { SchemaFiles } from '../schema-registry/schema-files.ts';
 import { updateConfig } from '../schema-registry/settings.ts';
 import type { RegistryState } from '../schema-registry/store/state.ts';
-import type { MessagePart } from '../schema-registry/wire.ts';
 import type { DeclaredSchema, InitDeclaration } from './declarations.ts';
 
-export interface DeclaredPlainSchema extends InitDeclaration {
-  readonly topic: string;
-  readonly part: MessagePart;
+export interface DeclaredPlainSchema extends InitDeclaration, TopicPart {
   readonly choice: SavedChoice | SchemaFiles;
 }
 
@@ -94,7 +91,7 @@ export async function saveIfMissing(
 }
 
 function isSame(state: RegistryState, saved: SavedChoice, declared: SavedChoice | SchemaFiles): boolean {
-  if (declared.framing !== saved.framing) return false;
+  if (declared.framing !== undefined && declared.framing !== saved.framing) return false;
   // The saved name is the full one.
   if (declared.message !== undefined && !`.${saved.message}`.endsWith(`.${declared.message}`)) return false;
   if (!('files' in declared)) return saved.subject === declared.subject && saved.version === declared.version;

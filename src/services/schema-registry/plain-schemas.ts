@@ -1,43 +1,54 @@
 /** Saves a topic's plain schema (ADR 0340). */
 import type { Cluster } from '../../client/cluster.ts';
+import { ignoring } from '../../client/errors.ts';
 import type { TaskOptions } from '../../common/platform/workers/sandbox.ts';
-import { type SchemaParser, sourceOf } from './parser.ts';
+import { sourceOf } from './parser.ts';
 import { LATEST, versionOf } from './queries.ts';
 import type { SchemaRegistry } from './registry.ts';
-import type { SavedChoice } from './saved-choice.ts';
+import type { SavedChoice, TopicPart } from './saved-choice.ts';
 import type { SchemaFiles } from './schema-files.ts';
 import { updateConfig } from './settings.ts';
-import { type RegistryState, withoutAlias } from './store/state.ts';
+import { sharedFraming } from './shared-framing.ts';
+import { withoutAlias } from './store/state.ts';
 import { qualified } from './subjects.ts';
 import { plainMessageType } from './tasks.ts';
-import type { MessagePart } from './wire.ts';
 
-/** Checks that the schema and its message type exist, and returns the choice with the type's full name. */
-export async function checkedChoice(
-  parser: SchemaParser,
-  state: RegistryState,
-  { subject, version, message, framing }: SavedChoice,
+/** Users may save a schema before its topic exists, and without being allowed to read it. */
+const unlessUnreadable = ignoring(
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'INVALID_TOPIC_EXCEPTION',
+  'TOPIC_AUTHORIZATION_FAILED',
+);
+
+/**
+ * Checks that the schema and its message type exist, and returns the choice with the type's full name. By default, it
+ * gets the framing of the topic's records, because their consumers could not read values that are written without it.
+ */
+export async function completedChoice(
+  registry: SchemaRegistry,
+  cluster: Cluster,
+  { topic, part, ...options }: TaskOptions & TopicPart,
+  { subject, version, ...use }: SavedChoice,
 ): Promise<SavedChoice> {
-  const schema = versionOf(state, withoutAlias(state, qualified(subject)), version ?? LATEST, false);
-  return {
-    subject,
-    version,
-    message: await parser.run(plainMessageType, { source: sourceOf(state, schema), message, framing }),
-    framing,
-  };
+  const parser = registry.parser(options);
+  const state = await registry.store.read(cluster);
+  const source = sourceOf(state, versionOf(state, withoutAlias(state, qualified(subject)), version ?? LATEST, false));
+  const message = await parser.run(plainMessageType, { source, message: use.message, framing: use.framing });
+  const framing =
+    use.framing ?? (await sharedFraming(parser, cluster, { topic, part }, { source, message }).catch(unlessUnreadable));
+  return { subject, version, message, framing };
 }
 
 /** Saves a choice, or removes it if it is null. Files are registered first. Resolves with what was saved. */
 export async function saveChoice(
   registry: SchemaRegistry,
   cluster: Cluster,
-  { topic, part, ...options }: TaskOptions & { readonly topic: string; readonly part: MessagePart },
+  options: TaskOptions & TopicPart,
   given: SavedChoice | SchemaFiles | null,
 ): Promise<SavedChoice | null> {
-  const scope = `${topic}-${part}`;
+  const scope = `${options.topic}-${options.part}`;
   const choice = given !== null && 'files' in given ? await register(registry, cluster, scope, given, options) : given;
-  const plainSchema =
-    choice && (await checkedChoice(registry.parser(options), await registry.store.read(cluster), choice));
+  const plainSchema = choice && (await completedChoice(registry, cluster, options, choice));
   await registry.store.change(cluster, (state) => updateConfig(state, scope, { plainSchema }));
   return plainSchema;
 }

@@ -5,12 +5,23 @@
 import { isInteger } from '../../client/schemas/schema-content.ts';
 import { isObject } from '../../common/json/json-objects.ts';
 import type { RegistryState } from './store/state.ts';
-import { FRAMINGS, type MessagePart, type PlainUse } from './wire.ts';
+import { FRAMINGS, type MessagePart, PARTS, type PlainUse } from './wire.ts';
 
 export interface SavedChoice extends PlainUse {
   readonly subject: string;
   /** Default: the latest. */
   readonly version?: number | undefined;
+}
+
+export interface TopicPart {
+  readonly topic: string;
+  readonly part: MessagePart;
+}
+
+/** The keys or values whose plain schema a subject's config can hold. */
+export function topicPartOf(subject: string): TopicPart | undefined {
+  const part = PARTS.find((each) => subject.endsWith(`-${each}`));
+  return part && { topic: subject.slice(0, -`-${part}`.length), part };
 }
 
 export function isSavedChoice(value: unknown): value is SavedChoice {

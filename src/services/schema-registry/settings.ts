@@ -8,7 +8,7 @@ import { abridged } from '../../common/text/wording.ts';
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
 import { invalidValue, RegistryError, unsupported } from './errors.ts';
 import { checkUnreferenced, filtered, permanentDeletion, type Scan, subjectNotFound, tombstones } from './queries.ts';
-import { isSavedChoice } from './saved-choice.ts';
+import { isSavedChoice, topicPartOf } from './saved-choice.ts';
 import { type SchemaVersion, type StoreRecord, subjectKey, subjectRecord } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import type { Decision } from './store/store.ts';
@@ -138,7 +138,7 @@ export function updateConfig(state: RegistryState, scope: string, request: JsonO
     else if (check === undefined) throw unsupported(`The setting ${name}`);
     else config.set(name, check(value, name));
   }
-  if (config.has('plainSchema') && (contextOf(scope) !== DEFAULT_CONTEXT || !/.-(key|value)$/.test(scope))) {
+  if (config.has('plainSchema') && (contextOf(scope) !== DEFAULT_CONTEXT || !topicPartOf(scope)?.topic)) {
     throw new RegistryError('INVALID_REQUEST', 'plainSchema is a setting of the subjects TOPIC-value and TOPIC-key');
   }
   checkWritable(state, scope);

@@ -209,7 +209,7 @@ function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
 
       const framing = dataStart > start ? plain?.frame?.name : undefined;
       if (message !== last.message || framing !== last.framing) {
-        uses.set(index, { message, framing });
+        uses.set(index, { message, ...(framing && { framing }) });
         last = { message, framing };
       }
     } catch (cause) {

@@ -447,9 +447,10 @@ function groupOf(groups: Group[], schema: Chosen, part: MessagePart): Group {
 function replaceDecoded(messages: DecodedMessage[], { schema, part, positions }: Group, decoded: DecodedValues): void {
   const { id, schemaType: type, subject, version } = schema;
   const declared = decoded.declared && unpack(decoded.declared);
-  let used: UsedSchema = { id, type, subject, version, message: undefined, ...(schema.isPlain && { plain: true }) };
+  const base: UsedSchema = { id, type, subject, version, message: undefined, ...(schema.isPlain && { plain: true }) };
+  let used = base;
   unpack(decoded.texts).forEach((text, index) => {
-    if (decoded.uses.has(index)) used = { ...used, ...decoded.uses.get(index) };
+    if (decoded.uses.has(index)) used = { ...base, ...decoded.uses.get(index) };
     const at = positions[index]!;
     if (text.length === 0) {
       const why = `the ${part} does not match ${nameOf(schema)}: ${decoded.failures.get(index)}`;

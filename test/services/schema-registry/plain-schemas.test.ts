@@ -208,6 +208,21 @@ describe('framings', () => {
       expect(await stored('t')).toEqual([framed, framed]);
     });
 
+    test('is saved over HTTP too, unless a record that fits the schema lacks it', async () => {
+      await broker.produce('t', [{ value: 'this fits no schema' }, { value: framed }]);
+      await broker.produce('mixed', [{ value: bare }, { value: framed }]);
+      await broker.createTopic('empty');
+      await samsa(['schema', 'use', 'empty', ...schema]);
+      const { plainSchema } = (await ask('GET /config/empty-value')).body;
+      const savedFor = async (topic: string) => (await ask(`PUT /config/${topic}-value`, { plainSchema })).body;
+
+      expect(await savedFor('t')).toEqual({ plainSchema: { ...plainSchema, framing } });
+      expect(await savedFor('mixed')).toEqual({ plainSchema });
+      expect(await savedFor('future')).toEqual({ plainSchema });
+      expect(plainSchema).not.toHaveProperty('framing');
+      expect(await samsa(['topic', 'list'])).not.toContain('future');
+    });
+
     test('once it is saved, every interface writes it and expects it', async () => {
       await broker.produce('t', { value: bare });
       expect(await samsa(['schema', 'use', 't', ...schema, '--framing', framing])).toContain(framing);
@@ -238,6 +253,20 @@ describe('framings', () => {
     expect((await own.records('t')).map(({ value }) => value)).toEqual([SINGLE_OBJECT, SINGLE_OBJECT]);
   });
 
+  test('an init file saves that of the records which its topic already has', async () => {
+    const options = { storage: { directory: join(directory, 'framed') }, logger: silentLogger };
+    {
+      await using before = await startBroker(options);
+      await before.produce('t', { value: SINGLE_OBJECT });
+    }
+    await using own = await startBroker({
+      ...options,
+      init: { topics: [{ name: 't', valueSchema: { plain: true, file: INT } }] },
+    });
+    await own.produce('t', { value: 7 }, { valueSchema: {} });
+    expect((await own.records('t')).map(({ value }) => value)).toEqual([SINGLE_OBJECT, SINGLE_OBJECT]);
+  });
+
   test('a single object of another schema is reported with its fingerprint', async () => {
     await broker.produce('t', { value: SINGLE_OBJECT });
     const path = file('long/long.avsc', '"long"');
@@ -261,6 +290,19 @@ describe('framings', () => {
   ])('%s is read as it was meant', async (_, value, json) => {
     await broker.produce('t', { value });
     expect(await samsa(['consume', 't', '-e', '--plain-schema', ...AS_ORDER])).toBe(`${json}\n`);
+  });
+
+  test.each([16_000, 16_384, 100_000])('a message of %i bytes is read with and without its length', async (size) => {
+    const json = JSON.stringify({ orderId: 'o'.repeat(size) });
+    await samsa(['produce', 't', '--framing', 'length-prefix', '--plain-schema', ...AS_ORDER], json);
+    await samsa(['produce', 't', '--plain-schema', ...AS_ORDER], json);
+    expect(await samsa(['consume', 't', '-e', '--plain-schema', ...AS_ORDER])).toBe(`${json}\n${json}\n`);
+  });
+
+  test('a value without a framing names none', async () => {
+    await broker.produce('t', { value: { id: 7 } }, { valueSchema: proto('message A { int32 id = 1; }') });
+    const [record] = await broker.records('t', { decode: true });
+    expect(Object.keys(record!.valueSchema!)).toEqual(['id', 'type', 'subject', 'version', 'message']);
   });
 
   test('Avro that starts like a single object is read as it was meant', async () => {

@@ -7,10 +7,10 @@ import { listAsJson } from '../../records/json/sliced-json.ts';
 import { checkedMetadata, checkedRuleSet } from '../../schema-registry/contracts.ts';
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
 import { sourceOf } from '../../schema-registry/parser.ts';
-import { checkedChoice } from '../../schema-registry/plain-schemas.ts';
+import { completedChoice } from '../../schema-registry/plain-schemas.ts';
 import { LATEST, type Scan } from '../../schema-registry/queries.ts';
 import type { SchemaRegistry, SchemaRequest } from '../../schema-registry/registry.ts';
-import { isSavedChoice } from '../../schema-registry/saved-choice.ts';
+import { isSavedChoice, topicPartOf } from '../../schema-registry/saved-choice.ts';
 import { type SchemaVersion, shownContent } from '../../schema-registry/store/records.ts';
 import { type RegistryState, referredSubject, withoutAlias } from '../../schema-registry/store/state.ts';
 import type { Decision } from '../../schema-registry/store/store.ts';
@@ -243,10 +243,11 @@ export class Call {
   /** The body of a config change. A plain schema in it is looked up, so that a misspelled name is not saved. */
   async configRequest(): Promise<JsonObject> {
     const { body } = this;
-    if (!isSavedChoice(body.plainSchema)) return body;
+    const target = topicPartOf(this.scope);
+    if (target === undefined || !isSavedChoice(body.plainSchema)) return body;
     this.checkMayWrite();
-    const parser = this.registry.parser({ owner: this.#context.poolClientOf(this.#request) });
-    return { ...body, plainSchema: await checkedChoice(parser, await this.read(), body.plainSchema) };
+    const options = { ...target, owner: this.#context.poolClientOf(this.#request) };
+    return { ...body, plainSchema: await completedChoice(this.registry, this.cluster, options, body.plainSchema) };
   }
 
   /** Reads the registry's state as the request's user. See `SchemaStore.read`. */
