@@ -121,6 +121,8 @@ async function thereAndBack(release: string) {
   try {
     assertSame(release, first, await dump(samsa.address));
     await fill(samsa.address, 2, { more: true });
+    // Reading a position can store it again (ADR 0345), and a dump does that after it has read the offsets topic.
+    await dump(samsa.address);
     continued = await dump(samsa.address);
   } finally {
     await samsa.stop();

@@ -7,6 +7,7 @@ import { groupRecordSerde, newOffsetCommitValue } from '../../../../src/broker/c
 import { metadataVersionLevel, NEW_CLUSTER_VERSION } from '../../../../src/broker/metadata/releases.ts';
 import { outcome, settled } from '../support/counters.ts';
 import { errorOf, GROUP, GroupFixture, ORDERS_ID } from '../support/group-fixture.ts';
+import { imageWith } from '../support/share-image.ts';
 
 /** A batch that commits `offset` for orders-0, transactionally if `producerId` is given. */
 function commitBatch(offset: number, baseOffset: number, producerId = -1): Buffer {
@@ -59,6 +60,18 @@ describe('an offset commit', () => {
     const restarted = new GroupFixture({}, fixture.writer);
     await restarted.coordinator.elect(0, 1);
     expect(await restarted.committed()).toEqual({ 'orders-0': 7 });
+  });
+
+  it.each([
+    [0, 1],
+    [1, 2],
+  ])('without an epoch, at offset %i, is in the log %i times after a load', async (offset, times) => {
+    const fixture = new GroupFixture();
+    fixture.image = imageWith({ orders: [1] });
+    fixture.writer.fill(0, commitBatch(offset, 0));
+    await fixture.coordinator.elect(0, 0);
+    await fixture.clock.advance(1000);
+    expect(fixture.writer.log(0).batches).toHaveLength(times);
   });
 
   it('is not visible until its record is committed', async () => {

@@ -28,7 +28,9 @@ export function storeMissingEpochs(state: GroupState): GroupWrite<void> {
   const records: GroupRecord[] = [];
   for (const group of state.offsets.groupIds()) {
     for (const [topic, partition, committed] of state.offsets.partitionsOf(group)) {
-      if (committed.seenEpoch >= 0 || state.offsets.hasPending(group, topic, partition)) continue;
+      // No loss can lower the offset 0.
+      if (committed.seenEpoch >= 0 || committed.offset <= 0) continue;
+      if (state.offsets.hasPending(group, topic, partition)) continue;
       const value = storedValue({ ...committed, seenEpoch: currentEpoch(state, { topic, partition }) });
       if (value.seenEpoch >= 0) records.push({ kind: 'offsetCommit', key: { group, topic, partition }, value });
     }
