@@ -300,7 +300,8 @@ describe('framings', () => {
   });
 
   test('a value without a framing names none', async () => {
-    await broker.produce('t', { value: { id: 7 } }, { valueSchema: proto('message A { int32 id = 1; }') });
+    await ask('POST /subjects/t-value/versions', proto('message A { int32 id = 1; }'));
+    await broker.produce('t', { value: { id: 7 } }, { valueSchema: {} });
     const [record] = await broker.records('t', { decode: true });
     expect(Object.keys(record!.valueSchema!)).toEqual(['id', 'type', 'subject', 'version', 'message']);
   });
