@@ -187,7 +187,7 @@ async function script(address: string): Promise<Results> {
   await json('user', 'add', 'alice', '--mechanism', 'SCRAM-SHA-256', '--password', 'alice-256', '--iterations', '8192');
   await eventually(async () => (await json('user', 'list')).length === 2);
   responses['user list'] = await json('user', 'list');
-  responses['user remove for an unknown user'] = await errorCode(/'nobody'/, 'user', 'remove', 'nobody');
+  responses['user remove for an unknown user'] = await errorCode(/no user nobody/, 'user', 'remove', 'nobody');
   await json('user', 'quota', '-u', 'alice', 'producer_byte_rate=1048576');
   await eventually(async () => (await json('user', 'quota', '-u', 'alice')).length === 1);
   responses['user quota'] = await json('user', 'quota', '-u', 'alice');

@@ -48,8 +48,9 @@ test('schemathesis finds no failures', async () => {
       checks.join(','),
       '--continue-on-failure',
       '--no-color',
+      // A balance plan may sample the traffic for 30 seconds.
       '--request-timeout',
-      '30',
+      '60',
       '--warnings',
       'off',
       // Exclude `streamTopic`, because its response never ends.

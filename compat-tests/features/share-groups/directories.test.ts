@@ -76,7 +76,16 @@ describe.each([
 
   step(`${first} loads the state left by ${second}`, async () => {
     await startAs(first);
-    assert.deepEqual(await stateOf(queues), state);
+    const loaded = await stateOf(queues);
+    if (first === 'samsa') {
+      // A killed Kafka may have lost records, so Samsa fences the earlier leaders when it checks a state (ADR 0345).
+      for (const [at, { summary }] of state.entries()) {
+        const { leaderEpoch } = loaded[at]!.summary;
+        assert.ok(leaderEpoch >= summary.leaderEpoch);
+        state[at]!.summary = { ...summary, leaderEpoch };
+      }
+    }
+    assert.deepEqual(loaded, state);
   });
 });
 
