@@ -46,7 +46,7 @@ for (const [name, executor] of [...Object.entries(executors), ...Object.entries(
       executor,
       mapBytes: 128 * 1024 ** 2,
       mapLoadFactor: 0.9,
-      ioBytes: 256 * 1024,
+      ioBytes: 512 * 1024,
       throttle: async () => {},
       checkStopped: () => {},
     });

@@ -23,7 +23,7 @@ export interface CleanerConfig {
   readonly dedupeBufferBytes: number;
   /** `log.cleaner.io.buffer.load.factor` */
   readonly loadFactor: number;
-  /** `log.cleaner.io.buffer.size`, shared by all compactions; half of it is used for reading. */
+  /** `log.cleaner.io.buffer.size`, shared by all compactions. */
   readonly ioBufferBytes: number;
   /** `log.cleaner.io.max.bytes.per.second`: the limit on the combined reads and writes of all compactions. */
   readonly maxIoBytesPerSecond: number;
@@ -230,7 +230,7 @@ export class LogCleaner {
       executor,
       mapBytes: Math.floor(config.dedupeBufferBytes / this.#threads),
       mapLoadFactor: config.loadFactor,
-      ioBytes: Math.floor(config.ioBufferBytes / this.#threads / 2),
+      ioBytes: Math.floor(config.ioBufferBytes / this.#threads),
       throttle: async (bytes) => {
         log.diskSpace?.spend(bytes);
         // Read the rate limit on every call, because it may be reconfigured during a compaction that takes hours.
