@@ -1,5 +1,5 @@
 /** Process statistics from Linux's /proc. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
 /** Linux counts CPU time for /proc in hundredths of a second on every architecture (USER_HZ). */
 const MS_PER_TICK = 10;
@@ -15,7 +15,14 @@ export function cpuMsOf(pid: number, threadId?: number): number {
 /** The CPU time so far of a process and all its descendants, even if they have exited. */
 export function treeCpuMsOf(pid: number): number {
   const own = cpuMsOf(pid) + msOf(`/proc/${pid}`, CHILDREN_TIMES);
-  return childrenOf(pid).reduce((sum, child) => sum + treeCpuMsOf(child), own);
+  const children = childrenOf(pid);
+  try {
+    return children.reduce((sum, child) => sum + treeCpuMsOf(child), own);
+  } catch (failure) {
+    if (children.every((child) => existsSync(`/proc/${child}`))) throw failure;
+    // A child has exited meanwhile, so its time is now part of this process's.
+    return treeCpuMsOf(pid);
+  }
 }
 
 function msOf(directory: string, field: number): number {
