@@ -14,6 +14,7 @@ import { IntegerSet } from '../common/collections/safe-keys.ts';
 import { stringifyExactly } from '../common/json/exact-integers.ts';
 import { unpackedRecords } from '../common/records/inline.ts';
 import { fromBase64 } from '../common/text/base64.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 
 /** Text, bytes, or one of the wrappers that `samsa consume --json` prints. */
 export type MessageBytes = string | Uint8Array | { readonly base64: string } | { readonly json: unknown };
@@ -60,17 +61,21 @@ export interface ConsumedMessage {
 /** Converts a message to a record. Throws a descriptive `TypeError` for invalid input. */
 export function toRecord(message: Message, nowMs: number): NewRecord {
   if (typeof message !== 'object' || message === null) {
-    throw new TypeError(`a message must be an object, { value: … }, not ${kindOf(message)}`);
+    throw codedError('INVALID_MESSAGE', `a message must be an object, { value: … }, not ${kindOf(message)}`);
   }
   const { key, value, partition = null, timestamp } = message;
   if (partition !== null && !Number.isInteger(partition)) {
-    throw new TypeError(
+    throw codedError(
+      'INVALID_MESSAGE',
       `a message's partition must be an integer, not ${typeof partition === 'number' ? partition : kindOf(partition)}`,
     );
   }
   const timestampMs = timestamp === undefined ? nowMs : Number(timestamp);
   if (!Number.isSafeInteger(timestampMs)) {
-    throw new TypeError(`a message's timestamp must be a Date or an integer number of milliseconds, not ${timestamp}`);
+    throw codedError(
+      'INVALID_MESSAGE',
+      `a message's timestamp must be a Date or an integer number of milliseconds, not ${timestamp}`,
+    );
   }
   return {
     timestamp: timestampMs,
@@ -95,25 +100,32 @@ function headersOf(message: Message): RecordHeader[] {
 
 function scheduleHeaders({ delayMs, at }: Message): (readonly [key: string, value: string])[] {
   if (delayMs === undefined && at === undefined) return [];
-  if (delayMs !== undefined && at !== undefined) throw new TypeError('set either delayMs or at, not both');
+  if (delayMs !== undefined && at !== undefined) {
+    throw codedError('INVALID_MESSAGE', 'set either delayMs or at, not both');
+  }
   if (at === undefined) {
     return [[DELAY_HEADER, String(checkedDelayMs(typeof delayMs === 'bigint' ? Number(delayMs) : delayMs))]];
   }
   // Do not use `instanceof Date`, which is false for a `Date` from another realm, such as Jest's sandbox.
   const atMs = ['number', 'bigint', 'object'].includes(typeof at) && at !== null ? Number(at) : Number.NaN;
   if (atMs >= 0 && atMs <= MAX_SCHEDULE_MS) return [[DELIVER_AT_HEADER, String(Math.ceil(atMs))]];
-  throw new TypeError(`at must be a Date or a number of milliseconds since 1970, not ${at}`);
+  throw codedError('INVALID_MESSAGE', `at must be a Date or a number of milliseconds since 1970, not ${at}`);
 }
 
 /** Rounds a delay up to whole milliseconds. Throws a `TypeError` if it is invalid. */
 export function checkedDelayMs(delayMs: unknown): number {
   if (typeof delayMs === 'number' && delayMs >= 0 && delayMs <= MAX_SCHEDULE_MS) return Math.ceil(delayMs);
   const given = typeof delayMs === 'number' ? delayMs : kindOf(delayMs);
-  throw new TypeError(`delayMs must be a number of milliseconds from 0 to ${MAX_SCHEDULE_MS}, not ${given}`);
+  throw codedError(
+    'INVALID_MESSAGE',
+    `delayMs must be a number of milliseconds from 0 to ${MAX_SCHEDULE_MS}, not ${given}`,
+  );
 }
 
 function headerName(name: string): string {
-  if (typeof name !== 'string') throw new TypeError(`a message's header key must be a string, not ${kindOf(name)}`);
+  if (typeof name !== 'string') {
+    throw codedError('INVALID_MESSAGE', `a message's header key must be a string, not ${kindOf(name)}`);
+  }
   return wellFormed('header name', name);
 }
 
@@ -129,10 +141,11 @@ function unwrapped(what: string, given: object): Buffer {
   if (isWrapper && 'json' in given) return Buffer.from(stringifyExactly(given.json));
   if (isWrapper && 'base64' in given && typeof given.base64 === 'string') {
     const bytes = fromBase64(given.base64);
-    if (bytes === null) throw new TypeError(`a message's ${what} is not base64`);
+    if (bytes === null) throw codedError('INVALID_MESSAGE', `a message's ${what} is not base64`);
     return bytes;
   }
-  throw new TypeError(
+  throw codedError(
+    'INVALID_MESSAGE',
     `a message's ${what} must be a string or bytes, not ${kindOf(given)}; convert it with String or JSON.stringify`,
   );
 }
@@ -140,7 +153,8 @@ function unwrapped(what: string, given: object): Buffer {
 /** Rejects lone surrogates, which `Buffer.from` would silently replace with U+FFFD. */
 function wellFormed(what: string, text: string): string {
   if (String(text).isWellFormed()) return text;
-  throw new TypeError(
+  throw codedError(
+    'INVALID_MESSAGE',
     `a message's ${what} contains a lone surrogate, which UTF-8 cannot represent; send bytes instead`,
   );
 }

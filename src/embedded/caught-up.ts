@@ -7,6 +7,7 @@ import { requestError } from '../client/errors.ts';
 import { findGroup, lagsOf } from '../client/groups/groups.ts';
 import { checkDrained } from '../client/share/job-counts.ts';
 import type { Clock } from '../common/platform/clock.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 import type { EmbeddedLink } from './link.ts';
 
 /** Group states in which the partition assignment is final. */
@@ -17,18 +18,24 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
   const cluster = client.cluster.createChild({ clock });
   try {
     const group = await findGroup(cluster, groupId);
-    if (!SETTLED.includes(group.state)) throw new Error(`group ${groupId} has no assignment yet: it is ${group.state}`);
+    if (!SETTLED.includes(group.state)) {
+      throw codedError('GROUP_NOT_CAUGHT_UP', `group ${groupId} has no assignment yet: it is ${group.state}`);
+    }
     // For a share group, check its message counts instead of its offsets, because its stored start offset can lag
     // behind the records that it has completed.
     if (group.type === 'share') return void (await checkDrained(cluster, groupId));
     const lags = (await lagsOf(cluster, group)).filter(({ offset, member }) => offset !== null || member !== undefined);
-    if (lags.length === 0) throw new Error(`group ${groupId} has no partitions and has committed nothing`);
+    if (lags.length === 0) {
+      throw codedError('GROUP_NOT_CAUGHT_UP', `group ${groupId} has no partitions and has committed nothing`);
+    }
     for (const { topic, partition, offset, end } of lags) {
       const position = offset ?? (await client.listOffset(topic, partition, EARLIEST_TIMESTAMP));
       if (end === null || !(await hasMessages(cluster, { topic, partition, offset: position }, end))) continue;
       const reason = `group ${groupId} has not read all of ${partitionName({ topic, partition })}`;
-      if (offset !== null) throw new Error(`${reason}: ${offset} is committed, the end offset is ${end}`);
-      throw new Error(`${reason}: nothing is committed, the end offset is ${end}`);
+      if (offset !== null) {
+        throw codedError('GROUP_NOT_CAUGHT_UP', `${reason}: ${offset} is committed, the end offset is ${end}`);
+      }
+      throw codedError('GROUP_NOT_CAUGHT_UP', `${reason}: nothing is committed, the end offset is ${end}`);
     }
   } finally {
     cluster.close();

@@ -1,10 +1,12 @@
 /** Implements `compact()`, which compacts all replicas of a topic at once, whatever its configs and the clock say. */
+
 import { KafkaError } from '../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { openTransactions } from '../admin/hanging-transactions.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { askCoordinators } from '../client/transactions/open-transactions.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 
 interface CompactPorts {
   readonly cluster: Cluster;
@@ -34,13 +36,13 @@ export async function compactTopic(topic: TopicMetadata, dropsTombstones: boolea
     const endOffset = Math.max(...logs().map(({ logEndOffset }) => logEndOffset));
     await waitFor(async () => {
       if (logs().every(({ logEndOffset }) => logEndOffset >= endOffset)) return;
-      throw new Error(`${name} is not fully replicated`);
+      throw codedError('NOT_COMPACTED', `${name} is not fully replicated`);
     });
     for (const log of logs()) await log.compactable.roll();
 
     await waitFor(async () => {
       if (logs().every(({ lastStableOffset, compactable }) => lastStableOffset >= compactable.activeOffset)) return;
-      throw new Error(await whyUnstable(cluster, place));
+      throw codedError('NOT_COMPACTED', await whyUnstable(cluster, place));
     });
     for (const broker of brokers) await broker.logs.compactNow(place, dropsTombstones);
   }
@@ -48,7 +50,7 @@ export async function compactTopic(topic: TopicMetadata, dropsTombstones: boolea
 
 function logOf(broker: Broker, place: TopicPartition) {
   const log = broker.logs.get(place);
-  if (log === undefined) throw new Error(`a replica of ${partitionName(place)} has no log`);
+  if (log === undefined) throw codedError('NOT_COMPACTED', `a replica of ${partitionName(place)} has no log`);
   return log;
 }
 

@@ -1,4 +1,5 @@
 import type { Logger } from '../common/platform/logging/logger.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 
 type Write = (message: string, ...fields: object[]) => void;
 
@@ -12,7 +13,7 @@ export type ConsoleLike = { debug: Write; warn: Write; error: Write } & ({ log: 
 export function loggerOf(given: Logger | ConsoleLike): Logger {
   if ('child' in given) return given;
   if ('log' in given || 'info' in given) return consoleLogger(given, {});
-  throw new TypeError('logger must have a log() or info() method, as console does');
+  throw codedError('INVALID_ARGUMENT', 'logger must have a log() or info() method, as console does');
 }
 
 function consoleLogger(target: ConsoleLike, bindings: object): Logger {

@@ -24,6 +24,7 @@ import { Transactions } from '../client/transactions/transactions.ts';
 import { Mutex } from '../common/async/mutex.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import { saveCompiledCode } from '../common/platform/save-code.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 import type { DecodedMessage as JsonMessage } from '../services/schema-registry/wire.ts';
 import type { ClusterBroker } from './cluster/cluster-node.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
@@ -263,7 +264,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   }
 
   readonly #expectOpen = (): void => {
-    if (!this.isOpen) throw new Error(`the ${this.#what} is closed; start another one`);
+    if (!this.isOpen) throw codedError('CLOSED', `the ${this.#what} is closed; start another one`);
   };
 
   #openLink(): EmbeddedLink {
@@ -287,7 +288,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   #image(): MetadataImage {
     const images = this.reachable().map(({ broker }) => broker.credentials.image());
     const [newest] = images.sort((a, b) => b.offset - a.offset);
-    if (newest === undefined) throw new Error('no broker can be reached');
+    if (newest === undefined) throw codedError('BROKER_UNAVAILABLE', 'no broker can be reached');
     return newest;
   }
 
@@ -298,12 +299,15 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   #reach(nodeId: number, role: string): LaunchedBroker {
     const found = this.reachable().find(({ broker }) => Number(broker.settings.text('node.id')) === nodeId);
     if (found !== undefined) return found;
-    throw new Error(nodeId < 0 ? `no broker is ${role}` : `broker ${nodeId} is ${role} but cannot be reached`);
+    throw codedError(
+      'BROKER_UNAVAILABLE',
+      nodeId < 0 ? `no broker is ${role}` : `broker ${nodeId} is ${role} but cannot be reached`,
+    );
   }
 
   #anyBroker(): LaunchedBroker {
     const found = this.reachable()[0] ?? this.running()[0];
-    if (found === undefined) throw new Error('no broker is running');
+    if (found === undefined) throw codedError('BROKER_UNAVAILABLE', 'no broker is running');
     return found;
   }
 
@@ -337,7 +341,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
     const name = partitionName({ topic, partition: index });
     return this.waitFor(() => {
       const found = this.#image().topicsByName.get(topic)?.partitions.get(index);
-      if (found === undefined) throw new Error(`there is no partition ${name}`);
+      if (found === undefined) throw codedError('NO_SUCH_PARTITION', `there is no partition ${name}`);
       return this.#reachableBroker(found.leader, `the leader of ${name}`);
     }, options);
   }
@@ -473,7 +477,8 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
     const messages = await this.waitFor(async () => {
       const found = await readTopic(this.#openLink(), topic);
       if (found.length >= wanted) return found;
-      throw new Error(
+      throw codedError(
+        'MISSING_RECORDS',
         [`${topic} has ${found.length} of ${count} messages`, ...hintsFrom(this.clients(), topic)].join('\n'),
       );
     }, wait);

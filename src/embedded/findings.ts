@@ -12,6 +12,7 @@ import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
 import { parseRecordJson } from '../common/json/untrusted-json.ts';
 import { commandLines } from '../common/text/advice.ts';
 import { didYouMean } from '../common/text/closest-name.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 import { listOf } from './read-options.ts';
 
 /** A failed wait lists this many. */
@@ -50,7 +51,7 @@ export function codesOf(name: string, given: unknown): FindingCode[] {
   return listOf(name, given, (_, code) => {
     const known = FINDING_CODES.find((each) => each === code);
     if (known !== undefined) return known;
-    throw new TypeError(`there is no finding ${code}.${didYouMean(String(code), FINDING_CODES)}`);
+    throw codedError('INVALID_ARGUMENT', `there is no finding ${code}.${didYouMean(String(code), FINDING_CODES)}`);
   });
 }
 

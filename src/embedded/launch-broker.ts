@@ -7,6 +7,7 @@ import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts
 import { temporaryDirectory } from '../common/platform/files/temporary-directory.ts';
 import { silentLogger } from '../common/platform/logging/logger.ts';
 import { type Executor, InlineExecutor } from '../common/platform/workers/executor.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 import { EmbeddedBroker } from './embedded-broker.ts';
 import { type LaunchedBroker, launch } from './launch.ts';
@@ -68,7 +69,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
 function kindOf(storage: NonNullable<StartBrokerOptions['storage']>): keyof typeof DEFAULTS {
   if (storage === 'memory' || storage === 'temporary') return storage;
   if (typeof storage.directory !== 'string') {
-    throw new TypeError(`storage must be 'memory', 'temporary' or { directory }, not ${storage}`);
+    throw codedError('INVALID_ARGUMENT', `storage must be 'memory', 'temporary' or { directory }, not ${storage}`);
   }
   rejectUnknown('storage', storage, ['directory']);
   return 'directory';

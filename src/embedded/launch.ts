@@ -6,6 +6,7 @@ import type { LocalClient } from '../client/local/local-client.ts';
 import { hostAndPort, urlOf } from '../common/net/address.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { openTelemetry } from '../common/platform/open-telemetry.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 import type { ServedHttp } from './deferred-http.ts';
 import type { Faults } from './faults/faults.ts';
 import { registryInterceptor } from './faults/registry-faults.ts';
@@ -120,14 +121,15 @@ export async function launch(
       httpUrl() {
         const [first] = http?.listeners ?? [];
         if (first !== undefined) return urlOf(first);
-        throw new Error(
+        throw codedError(
+          'NOT_ENABLED',
           "HTTP is not served: start with the option configs: { 'http.listeners': 'http://127.0.0.1:0' }",
         );
       },
       schemaRegistryUrl() {
         const [first] = [...(http?.schemaRegistryListeners ?? []), ...(http?.listeners ?? [])];
         if (first !== undefined && config.schemaRegistry !== 'off') return urlOf(first);
-        throw new Error('there is no schema registry: start with the option schemaRegistry: true');
+        throw codedError('NOT_ENABLED', 'there is no schema registry: start with the option schemaRegistry: true');
       },
       failed,
       failure: () => failure,

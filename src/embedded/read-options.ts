@@ -2,7 +2,9 @@
  * Validates the options of the embedded API, for callers that do not use TypeScript and for the control interface of
  * test mode. Integers and booleans may be strings, as they are in a URL. Each function throws a `TypeError`.
  */
+
 import { inspect } from 'node:util';
+import { codedError } from '../common/text/coded-errors.ts';
 import { rejectUnknown } from '../common/text/refuse-unknown.ts';
 
 /** A 64-bit integer in any form in which Kafka clients return one. kafkajs uses strings. */
@@ -72,5 +74,5 @@ export function oneOf<const T>(choices: readonly T[]): Reader<T> {
 
 export function reject(name: string, expected: string, given: unknown): never {
   const found = given === undefined ? 'but is missing' : `not ${inspect(given).slice(0, 100)}`;
-  throw new TypeError(`${name} must be ${expected}, ${found}`);
+  throw codedError('INVALID_ARGUMENT', `${name} must be ${expected}, ${found}`);
 }

@@ -8,6 +8,7 @@ import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster } from '../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../client/messages.ts';
 import { stringifyExactly } from '../common/json/exact-integers.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 import { LazyRegistry } from '../services/records/codec.ts';
 import { RegistryError } from '../services/schema-registry/errors.ts';
 import type { DecodedMessage, MessagePart, SchemaChoice } from '../services/schema-registry/wire.ts';
@@ -36,7 +37,10 @@ export async function encodeMessages(
     const { schema, schemaType = 'AVRO', subject = `${topic}-${part}`, ...choice } = given;
     if (schema === undefined) return { ...choice, subject };
     if ((choice.id ?? choice.version) !== undefined) {
-      throw new TypeError(`${part}Schema has a schema to register, so it cannot also have an id or version`);
+      throw codedError(
+        'INVALID_ARGUMENT',
+        `${part}Schema has a schema to register, so it cannot also have an id or version`,
+      );
     }
 
     const content = { schemaType, schema: typeof schema === 'string' ? schema : JSON.stringify(schema) };
@@ -84,7 +88,10 @@ function jsonOf(data: Message['value']): Message['value'] {
 /** `JSON.stringify` writes NaN and the infinities as null, which an optional field would accept. */
 function rejectNonFinite(data: unknown): void {
   if (typeof data === 'number' && !Number.isFinite(data)) {
-    throw new TypeError(`JSON cannot hold the number ${data}: for a float or double, pass the string '${data}'`);
+    throw codedError(
+      'INVALID_MESSAGE',
+      `JSON cannot hold the number ${data}: for a float or double, pass the string '${data}'`,
+    );
   }
   if (typeof data !== 'object' || data === null || 'toJSON' in data) return;
   for (const each of Object.values(data)) rejectNonFinite(each);

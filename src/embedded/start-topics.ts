@@ -4,6 +4,7 @@ import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/resources/topics.ts';
 import type { TopicConfigs } from '../common/config/config-types.ts';
 import { rejectUnknownTopicConfigs } from '../common/config/topic-keys.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 import { integerOf, objectOf, readOptions, stringOf } from './read-options.ts';
 import type { KafkaRelease } from './releases/kafka-release.ts';
 
@@ -34,7 +35,10 @@ export function newTopics(topics: StartTopics, release: KafkaRelease | undefined
   return Object.entries(topics).map(([name, given]) => {
     const options = typeof given === 'object' ? given : { numPartitions: given };
     if (typeof options.numPartitions === 'string') {
-      throw new TypeError(`topics must be { name: partitions }, as in { orders: 3 }, not ${JSON.stringify(topics)}`);
+      throw codedError(
+        'INVALID_ARGUMENT',
+        `topics must be { name: partitions }, as in { orders: 3 }, not ${JSON.stringify(topics)}`,
+      );
     }
     return newTopic(`topic ${name}`, name, options, release);
   });

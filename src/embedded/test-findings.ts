@@ -5,6 +5,7 @@ import type { Broker } from '../broker/node/broker.ts';
 import type { ConsumedMessage } from '../client/consume/consumed-message.ts';
 import { sleep, waitAtMost } from '../common/async/sleep.ts';
 import { withRunnableCommands } from '../common/text/advice.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 import {
   appendLines,
   FINAL_CODES,
@@ -52,7 +53,10 @@ export class TestFindings {
       (await unresolved()).length === 0 ? [] : await sleep(this.#parts.wallClock, IN_FLIGHT_MS).then(unresolved);
     const mistakes = mergeFindings([...final, ...recorded]);
     if (mistakes.length > 0) {
-      throw new Error(['the broker has found mistakes in the application', ...listFindings(mistakes, 20)].join('\n'));
+      throw codedError(
+        'FINDINGS',
+        ['the broker has found mistakes in the application', ...listFindings(mistakes, 20)].join('\n'),
+      );
     }
   }
 

@@ -1,5 +1,6 @@
 import { nextIteration } from '../common/async/sleep.ts';
 import type { Clock } from '../common/platform/clock.ts';
+import { codedError } from '../common/text/coded-errors.ts';
 
 const INTERVAL_MS = 50;
 
@@ -36,8 +37,7 @@ export async function waitFor<T>(
 
   const late = Promise.withResolvers<void>();
   const timers = [wallClock.after(timeout, late.resolve)];
-  const unfinished = new Error(`the callback did not finish within ${timeout} ms: ${callback}`);
-  let failure: unknown = Object.assign(unfinished, { code: 'NOT_CHECKED' });
+  let failure: unknown = codedError('NOT_CHECKED', `the callback did not finish within ${timeout} ms: ${callback}`);
   const isOver = late.promise.then(() => {
     throw failure;
   });
@@ -53,7 +53,7 @@ export async function waitFor<T>(
       failure =
         'failure' in outcome
           ? outcome.failure
-          : new Error(`the callback still returned false after ${timeout} ms: ${callback}`);
+          : codedError('CONDITION_NOT_MET', `the callback still returned false after ${timeout} ms: ${callback}`);
 
       timers[1] = wallClock.after(interval, changed.resolve);
       await Promise.race([changed.promise, isOver]);

@@ -4,6 +4,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { stringify } from '../../common/json/json-bytes.ts';
 import { urlOf } from '../../common/net/address.ts';
 import { codeOf } from '../../common/platform/failure.ts';
+import { ERROR_CLASSES } from '../../common/text/coded-errors.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { UnmetFaultsError } from '../../embedded/faults/expectations.ts';
 import { objectOf } from '../../embedded/read-options.ts';
@@ -82,7 +83,7 @@ export class ControlServer {
       else send(response, 200, 'application/json', stringify(body ?? {}));
     } catch (failure) {
       const problem = problemOf(isInvalidInput(failure) ? new KafkaError('INVALID_REQUEST', failure.message) : failure);
-      const code = problem.error === 'REQUEST_TIMED_OUT' ? codeOf(Object(failure).cause) : undefined;
+      const code = [codeOf(failure), codeOf(Object(failure).cause)].find((each) => each && each in ERROR_CLASSES);
       send(response, problem.status, PROBLEM_TYPE, JSON.stringify({ ...problem, code }));
     }
   }

@@ -2,6 +2,7 @@
 
 import type { ClientTls } from '../../common/platform/network/network.ts';
 import { pemOfFile } from '../../common/security/pem.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import {
   type ClientConfig,
@@ -76,7 +77,7 @@ export function configOf({ brokers, clientId = DEFAULT_CLIENT_ID, ssl, sasl }: C
     };
   } catch (cause) {
     if (!(cause instanceof ClientConfigError)) throw cause;
-    throw new TypeError(cause.message.replace('bootstrap.servers', 'brokers'), { cause });
+    throw codedError('INVALID_ARGUMENT', cause.message.replace('bootstrap.servers', 'brokers'), { cause });
   }
 }
 
@@ -95,7 +96,10 @@ function tlsOf(options: TlsOptions): ClientTls {
 function pem(name: string, parts: readonly (string | Uint8Array)[]): string {
   const text = parts.map((part) => pemOfFile(Buffer.from(part), `ssl.${name}`)).join('\n');
   if (text.includes('-----BEGIN')) return text;
-  throw new TypeError(`ssl.${name} must be the content of a PEM file, not its path: use readFileSync(path)`);
+  throw codedError(
+    'INVALID_ARGUMENT',
+    `ssl.${name} must be the content of a PEM file, not its path: use readFileSync(path)`,
+  );
 }
 
 const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
@@ -105,15 +109,18 @@ function credentialsOf(options: SaslOptions): SaslCredentials {
   const isBearer = given === 'OAUTHBEARER';
   rejectUnknown('sasl', options, isBearer ? ['mechanism', 'token'] : ['mechanism', 'username', 'password']);
   if ('token' in options && options.token) return { mechanism: 'OAUTHBEARER', token: options.token };
-  if (isBearer) throw new TypeError('sasl needs a token: a signed JWT, or a function that returns one');
+  if (isBearer) {
+    throw codedError('INVALID_ARGUMENT', 'sasl needs a token: a signed JWT, or a function that returns one');
+  }
   const mechanism = MECHANISMS.find((each) => each === given);
   if (mechanism === undefined) {
-    throw new TypeError(
+    throw codedError(
+      'INVALID_ARGUMENT',
       `sasl.mechanism must be plain, scram-sha-256, scram-sha-512 or oauthbearer, not ${options.mechanism}`,
     );
   }
   if ('username' in options && typeof options.username === 'string' && typeof options.password === 'string') {
     return { mechanism, username: options.username, password: options.password };
   }
-  throw new TypeError('sasl needs a username and a password');
+  throw codedError('INVALID_ARGUMENT', 'sasl needs a username and a password');
 }

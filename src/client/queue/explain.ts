@@ -2,13 +2,14 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { apiVersionsRequest } from '../../../protocol/schema/18-api-versions.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import { connectAdvice, isCertificateError, systemCode } from '../connection/advice.ts';
 import type { ClientConfig } from '../connection/client-config.ts';
 
 /** Converts any thrown value to an `Error`. */
 export function toError(failure: unknown): Error {
   if (typeof failure === 'object' && failure !== null && isErrorLike(failure)) return failure;
-  return new Error(textOf(failure), { cause: failure });
+  return codedError('HANDLER_FAILED', textOf(failure), { cause: failure });
 }
 
 /** Formats an error thrown by a handler as the text that is stored in a dead letter. */

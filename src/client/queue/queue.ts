@@ -1,5 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { nextIteration, waitAtMost } from '../../common/async/sleep.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
 import type { Message } from '../messages.ts';
@@ -71,11 +72,13 @@ export class Queue<T = unknown> implements AsyncDisposable {
 
   /** @internal Use `queue()` or `broker.queue()`. Throws a `TypeError` for invalid options. */
   constructor(name: string, options: QueueOptions, parts: QueueParts) {
-    if (typeof name !== 'string' || name.trim() === '') throw new TypeError("a queue needs a name: queue('emails')");
+    if (typeof name !== 'string' || name.trim() === '') {
+      throw codedError('INVALID_ARGUMENT', "a queue needs a name: queue('emails')");
+    }
     rejectUnknown('a queue', options, ['topics', ...Object.keys(CONFIG_OF), ...parts.ownOptions]);
     const { topics = [name], ...settings } = options;
     if (!Array.isArray(topics) || topics.length === 0 || topics.some((topic) => typeof topic !== 'string')) {
-      throw new TypeError("topics must be a non-empty array of names: topics: ['orders']");
+      throw codedError('INVALID_ARGUMENT', "topics must be a non-empty array of names: topics: ['orders']");
     }
     this.name = name;
     this.topics = [...new Set(topics)];
@@ -103,7 +106,9 @@ export class Queue<T = unknown> implements AsyncDisposable {
     rejectUnknown('add', options, ['topic', 'key', 'headers', 'delayMs', 'at']);
     const { topic, ...message } = options;
     const json: string | undefined = JSON.stringify(value, throwOnDataLoss);
-    if (json === undefined) throw new TypeError(`add needs a value that JSON can represent, not ${typeof value}`);
+    if (json === undefined) {
+      throw codedError('INVALID_MESSAGE', `add needs a value that JSON can represent, not ${typeof value}`);
+    }
     return this.send({ ...message, value: json }, { topic });
   }
 
@@ -123,7 +128,10 @@ export class Queue<T = unknown> implements AsyncDisposable {
     if (this.#isEnded) throw this.#closedError();
     const { topic = this.topics.length === 1 ? this.topics[0] : undefined } = options;
     if (topic === undefined || !this.topics.includes(topic)) {
-      throw new TypeError(`set the topic option to a topic of queue ${this.name}: ${this.topics.join(' or ')}`);
+      throw codedError(
+        'INVALID_ARGUMENT',
+        `set the topic option to a topic of queue ${this.name}: ${this.topics.join(' or ')}`,
+      );
     }
     const produced = await this.#using(() => produceMessages(given, (messages) => this.#send(topic, messages)));
     this.#declared ??= this.#declare();
@@ -163,7 +171,9 @@ export class Queue<T = unknown> implements AsyncDisposable {
   async deadLetters(options: DeadLetterOptions = {}): Promise<DeadLetter<T>[]> {
     rejectUnknown('deadLetters', options, ['limit', 'after']);
     const { limit = 1 } = options;
-    if (!Number.isInteger(limit) || limit < 1) throw new RangeError(`limit must be a positive integer, not ${limit}`);
+    if (!Number.isInteger(limit) || limit < 1) {
+      throw codedError('OUT_OF_RANGE', `limit must be a positive integer, not ${limit}`);
+    }
     return (await this.#using((cluster) => listDeadLetters(cluster, this.name, options))).map(toDeadLetter<T>);
   }
 
@@ -227,7 +237,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
   }
 
   #closedError(): Error {
-    return new Error(`queue ${this.name} is closed`);
+    return codedError('CLOSED', `queue ${this.name} is closed`);
   }
 }
 
@@ -241,5 +251,8 @@ function throwOnDataLoss(this: Readonly<Record<string, unknown>>, key: string, v
   const isCollection = value instanceof Map || value instanceof Set;
   if (!isInvalidDate && !isCollection && (typeof value !== 'number' || Number.isFinite(value))) return value;
   const what = isCollection ? `a ${value.constructor.name}` : String(this[key]);
-  throw new TypeError(`add needs a value that JSON can represent, not ${what}${key === '' ? '' : ` in ${key}`}`);
+  throw codedError(
+    'INVALID_MESSAGE',
+    `add needs a value that JSON can represent, not ${what}${key === '' ? '' : ` in ${key}`}`,
+  );
 }

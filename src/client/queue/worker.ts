@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Delivery, Outcome } from '../share/lock.ts';
@@ -111,13 +112,16 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     rejectUnknown('process', options, ['concurrency', 'prefetch', 'timeoutMs']);
     const { concurrency = 1, prefetch = true, timeoutMs } = options;
     if (typeof handler !== 'function') {
-      throw new TypeError('process needs a function: process(async (message) => { … })');
+      throw codedError('INVALID_ARGUMENT', 'process needs a function: process(async (message) => { … })');
     }
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > MAX_CONCURRENCY) {
-      throw new RangeError(`concurrency must be an integer from 1 to ${MAX_CONCURRENCY}, not ${concurrency}`);
+      throw codedError(
+        'OUT_OF_RANGE',
+        `concurrency must be an integer from 1 to ${MAX_CONCURRENCY}, not ${concurrency}`,
+      );
     }
     if (timeoutMs !== undefined && !(timeoutMs > 0)) {
-      throw new RangeError(`timeoutMs must be greater than 0, not ${timeoutMs}`);
+      throw codedError('OUT_OF_RANGE', `timeoutMs must be greater than 0, not ${timeoutMs}`);
     }
     this.#cluster = cluster;
     this.#name = consumer.groupId;
@@ -187,7 +191,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     this.#closed ??= this.#close();
     if (force) {
       this.#isForced = true;
-      for (const end of [...this.#attempts]) end(new Error('the worker was force-closed'));
+      for (const end of [...this.#attempts]) end(codedError('CLOSED', 'the worker was force-closed'));
       this.#consumer.abandon();
     }
     return this.#closed;
@@ -265,7 +269,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     const error = toError(ending.failure);
     if (this.#safeEmit(() => this.emit('failed', message, error))) return;
     const sentence = `a handler failed; worker.on('failed', …) gets all such errors: ${error.stack ?? errorText(error)}`;
-    this.#warn(new Error(sentence, { cause: error }), 'failed');
+    this.#warn(codedError('HANDLER_FAILED', sentence, { cause: error }), 'failed');
   }
 
   /** Runs the handler once. Never rejects. */

@@ -1,8 +1,10 @@
 /** Counts and cancels scheduled messages (ADR 0098). */
+
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { CANCEL_HEADER } from '../../../protocol/samsa/scheduling.ts';
 import { DESCRIBE_DELAYED_MESSAGES } from '../../../protocol/samsa/schema/describe-delayed-messages.ts';
 import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import type { Cluster } from '../cluster.ts';
 import { groupByLeader, worstOf } from '../consume/offsets.ts';
 import { errorOf, throwIfFailed } from '../errors.ts';
@@ -15,7 +17,7 @@ function parseScheduleId(id: unknown): { topic: string; partition: number; numbe
   const [, topic, partition, number] =
     (typeof id === 'string' && /^([\w.-]{1,249}):(\d{1,9}):(\d{1,15})$/.exec(id)) || [];
   if (topic !== undefined && number !== undefined) return { topic, partition: Number(partition), number };
-  throw new TypeError(`expected the ID of a delayed message, such as emails:0:17, not ${id}`);
+  throw codedError('INVALID_ARGUMENT', `expected the ID of a delayed message, such as emails:0:17, not ${id}`);
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import type { Cluster } from '../cluster.ts';
 import { boundsOf } from '../consume/offsets.ts';
 import { isError } from '../errors.ts';
@@ -208,7 +209,9 @@ export function topicsInUse(queue: string, members: readonly Member[], offsets: 
 
 /** Throws unless the queue has no waiting, active or delayed messages. */
 export async function checkDrained(cluster: Cluster, queue: string): Promise<JobCounts> {
-  if (!(await isShareGroup(cluster, queue))) throw new Error(`no worker has joined queue ${queue}`);
+  if (!(await isShareGroup(cluster, queue))) {
+    throw codedError('QUEUE_NOT_DRAINED', `no worker has joined queue ${queue}`);
+  }
   const topics = await topicsOfQueue(cluster, queue);
   const ends = async () => (await boundsOf(cluster, await partitionsOf(cluster, queue, topics))).join();
   const before = await ends();
@@ -216,11 +219,14 @@ export async function checkDrained(cluster: Cluster, queue: string): Promise<Job
   const { waiting, active, delayed } = counts;
   if (waiting + active + delayed > 0) {
     const advice = delayed > 0 ? '. Advance the clock to deliver delayed messages' : '';
-    throw new Error(`queue ${queue} has ${waiting} waiting, ${active} active and ${delayed} delayed messages${advice}`);
+    throw codedError(
+      'QUEUE_NOT_DRAINED',
+      `queue ${queue} has ${waiting} waiting, ${active} active and ${delayed} delayed messages${advice}`,
+    );
   }
   // The counts are not read atomically. If a message moved while they were being read, for example from the scheduler
   // to its topic, an end offset will have changed.
-  if (before !== (await ends())) throw new Error(`queue ${queue} is still receiving messages`);
+  if (before !== (await ends())) throw codedError('QUEUE_NOT_DRAINED', `queue ${queue} is still receiving messages`);
   return counts;
 }
 

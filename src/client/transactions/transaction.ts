@@ -2,6 +2,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { TXN_OFFSET_COMMIT } from '../../../protocol/schema/28-txn-offset-commit.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import type { Cluster } from '../cluster.ts';
 import { existing } from '../consume/offsets.ts';
 import { throwIfFailed } from '../errors.ts';
@@ -121,7 +122,9 @@ export class Transaction {
 
   #inOrder<T>(work: () => Promise<T>): Promise<T> {
     if (this.#isOver) {
-      return Promise.reject(new Error('the transaction has ended; await all calls on it before the callback returns'));
+      return Promise.reject(
+        codedError('TRANSACTION_ENDED', 'the transaction has ended; await all calls on it before the callback returns'),
+      );
     }
     const done = this.#calls.run(() => {
       if (this.#failure !== null) throw this.#failure.reason;

@@ -9,6 +9,7 @@ import { systemRandom } from '../../common/platform/random.ts';
 import { ProcessClock, SimulatedMachine } from '../../common/platform/simulation/simulated-machine.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import { InlineExecutor } from '../../common/platform/workers/executor.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import type { FaultInjector } from '../faults/active-fault.ts';
 import { Faults } from '../faults/faults.ts';
 import { addressesOf, type LaunchedBroker, launch } from '../launch.ts';
@@ -240,7 +241,7 @@ export class ClusterNode implements ClusterBroker {
     this.#machine.kill();
     this.#livenessClock?.stop();
     this.#network?.abandon();
-    this.#killed?.reject(new Error(`broker ${this.nodeId} was killed`));
+    this.#killed?.reject(codedError('BROKER_UNAVAILABLE', `broker ${this.nodeId} was killed`));
     this.#parts.changed();
   }
 }

@@ -4,6 +4,7 @@ import type { BrokerLink } from '../../client/connection/connection-pool.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { type Clock, SystemClock } from '../../common/platform/clock.ts';
 import { systemRandom } from '../../common/platform/random.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import { EmbeddedTarget } from '../embedded-target.ts';
 import type { LaunchedBroker } from '../launch.ts';
 import { OWN_CLIENT_ID } from '../link.ts';
@@ -175,7 +176,7 @@ export class EmbeddedCluster extends EmbeddedTarget {
     const node = this.#nodes.find(({ nodeId }) => nodeId === id);
     if (node !== undefined) return node;
     const ids = this.brokers.map(({ nodeId }) => nodeId).join(', ');
-    throw new RangeError(`there is no broker ${id}; the cluster's broker IDs are ${ids}`);
+    throw codedError('OUT_OF_RANGE', `there is no broker ${id}; the cluster's broker IDs are ${ids}`);
   }
 
   /** Connects the built-in client to a broker. Rejects if the broker is isolated, because it might never respond. */

@@ -3,6 +3,7 @@ import { SystemClock } from '../../common/platform/clock.ts';
 import { PacedClock } from '../../common/platform/paced-clock.ts';
 import { randomUuid, systemRandom } from '../../common/platform/random.ts';
 import { SimulatedNetwork } from '../../common/platform/simulation/simulated-network.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import { createSharedParts } from '../shared-parts.ts';
 import { DEFAULTS, type InternalOptions, type Settings, type StartOptions } from '../start-options.ts';
 import { ClusterNetwork } from './cluster-network.ts';
@@ -26,7 +27,7 @@ export interface StartClusterOptions extends StartOptions {
 export async function launchCluster(options: StartClusterOptions & InternalOptions): Promise<EmbeddedCluster> {
   const { brokers = 3, losesWrites = false } = options;
   if (!Number.isInteger(brokers) || brokers < 1) {
-    throw new TypeError(`brokers must be a positive integer, not ${brokers}`);
+    throw codedError('INVALID_ARGUMENT', `brokers must be a positive integer, not ${brokers}`);
   }
 
   const clock = new SystemClock();

@@ -1,4 +1,5 @@
 import { type Random, seededRandom } from '../../common/platform/random.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import { count } from '../../common/text/wording.ts';
 import { booleanOf, readOptions } from '../read-options.ts';
 import type { AffectedRequest, Fault } from './fault.ts';
@@ -119,7 +120,9 @@ export class ActiveFault implements InjectedFault {
     if (this.fired >= times) return Promise.resolve();
     if (this.#hasEnded) return Promise.reject(this.#endedBefore(times));
     const limit = this.#count;
-    if (times > limit) return Promise.reject(new Error(`${this} cannot fire ${times} times: its count is ${limit}`));
+    if (times > limit) {
+      return Promise.reject(codedError('UNMET_FAULTS', `${this} cannot fire ${times} times: its count is ${limit}`));
+    }
     return new Promise((resolve, reject) => this.#waiting.add({ times, resolve, reject }));
   }
 
@@ -155,6 +158,6 @@ export class ActiveFault implements InjectedFault {
   }
 
   #endedBefore(times: number): Error {
-    return new Error(`${this} has ended: it fired ${count(this.fired, 'time')}, not ${times}`);
+    return codedError('UNMET_FAULTS', `${this} has ended: it fired ${count(this.fired, 'time')}, not ${times}`);
   }
 }

@@ -5,6 +5,7 @@ import { isSamsaApi } from '../../../protocol/samsa/schema/define.ts';
 import { apiName } from '../../broker/dispatch/request-stats.ts';
 import { brokerHandlers } from '../../broker/handlers/table.ts';
 import { didYouMean } from '../../common/text/closest-name.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import { rejectUnknown } from '../../common/text/refuse-unknown.ts';
 import type { ApiName } from './api-name.ts';
 
@@ -122,14 +123,16 @@ export function check(fault: Fault): void {
   const names = Object.keys(fault);
   const unknown = names.find((name) => !KEYS.includes(name));
   if (unknown !== undefined) {
-    throw new TypeError(
+    throw codedError(
+      'UNKNOWN_OPTION',
       `unknown fault option ${unknown}; valid options are ${KEYS.join(', ')}.${didYouMean(unknown, KEYS)}`,
     );
   }
 
   const effects = names.filter((name) => EFFECTS.includes(name));
   if (effects.length !== 1) {
-    throw new TypeError(
+    throw codedError(
+      'INVALID_FAULT',
       `a fault needs exactly one of ${EFFECTS.join(', ')}; this one has ${effects.join(' and ') || 'none'}`,
     );
   }
@@ -138,7 +141,8 @@ export function check(fault: Fault): void {
   const apis = brokerHandlers.filter(({ request }) => !isSamsaApi(request)).map(({ request }) => apiName(request.name));
   if (api !== undefined && api !== REGISTRY && !apis.includes(api)) {
     const known = [...apis, REGISTRY].sort();
-    throw new TypeError(
+    throw codedError(
+      'INVALID_FAULT',
       `there is no API ${api} to inject a fault into; valid APIs are ${known.join(', ')}.${didYouMean(api, known)}`,
     );
   }
@@ -146,28 +150,37 @@ export function check(fault: Fault): void {
   if ('error' in fault && (!Object.hasOwn(ErrorCode, fault.error) || fault.error === 'NONE')) {
     const known = Object.keys(ErrorCode).filter((name) => name !== 'NONE');
     const meant = didYouMean(fault.error, known) || ' Use a name from the Errors enum, such as NOT_LEADER_OR_FOLLOWER.';
-    throw new TypeError(`unknown Kafka error ${fault.error}.${meant}`);
+    throw codedError('INVALID_FAULT', `unknown Kafka error ${fault.error}.${meant}`);
   }
 
   for (const name of SWITCHES) {
     const value: unknown = Reflect.get(fault, name);
     if (value !== undefined && value !== true) {
-      throw new TypeError(`a fault's ${name} must be true or absent, not ${value}`);
+      throw codedError('INVALID_FAULT', `a fault's ${name} must be true or absent, not ${value}`);
     }
   }
 
   if ('refuseWrites' in fault && fault.after !== undefined) {
-    throw new TypeError('after applies to responses and cannot be combined with refuseWrites: remove after');
+    throw codedError(
+      'INVALID_FAULT',
+      'after applies to responses and cannot be combined with refuseWrites: remove after',
+    );
   }
   if ('refuseWrites' in fault && !DISK_ERRORS.includes(fault.refuseWrites)) {
-    throw new TypeError(`a fault's refuseWrites must be ${DISK_ERRORS.join(' or ')}, not ${fault.refuseWrites}`);
+    throw codedError(
+      'INVALID_FAULT',
+      `a fault's refuseWrites must be ${DISK_ERRORS.join(' or ')}, not ${fault.refuseWrites}`,
+    );
   }
 
   if ('delayMs' in fault && !(['number', 'bigint'].includes(typeof fault.delayMs) && fault.delayMs >= 0)) {
-    throw new TypeError(`a fault's delayMs must be a number of milliseconds, not ${fault.delayMs}`);
+    throw codedError('INVALID_FAULT', `a fault's delayMs must be a number of milliseconds, not ${fault.delayMs}`);
   }
   if ('callback' in fault && typeof fault.callback !== 'function') {
-    throw new TypeError("a fault's callback must be a function; over HTTP, use barrier and release the request");
+    throw codedError(
+      'INVALID_FAULT',
+      "a fault's callback must be a function; over HTTP, use barrier and release the request",
+    );
   }
 
   checkSelectors(fault);
@@ -178,16 +191,16 @@ function checkRegistry(fault: Fault): void {
   if (fault.api === REGISTRY) rejectUnknown('a fault of the schema registry', fault, REGISTRY_KEYS);
   if (!('status' in fault)) return;
   if (fault.api !== REGISTRY) {
-    throw new TypeError(`a fault's status needs the api ${REGISTRY}; for Kafka APIs, use error`);
+    throw codedError('INVALID_FAULT', `a fault's status needs the api ${REGISTRY}; for Kafka APIs, use error`);
   }
   if (!(Number.isInteger(fault.status) && fault.status >= 400 && fault.status <= 599)) {
-    throw new TypeError(`a fault's status must be an integer from 400 to 599, not ${fault.status}`);
+    throw codedError('INVALID_FAULT', `a fault's status must be an integer from 400 to 599, not ${fault.status}`);
   }
 }
 
 function checkSelectors(fault: FaultTarget): void {
   const reject = (name: string, expected: string): never => {
-    throw new TypeError(`a fault's ${name} must be ${expected}, not ${Reflect.get(fault, name)}`);
+    throw codedError('INVALID_FAULT', `a fault's ${name} must be ${expected}, not ${Reflect.get(fault, name)}`);
   };
   for (const name of NAMES) if (name in fault && typeof fault[name] !== 'string') reject(name, 'a string');
   for (const [name, min] of Object.entries(INTEGERS)) {
@@ -201,6 +214,6 @@ function checkSelectors(fault: FaultTarget): void {
   }
   if (typeof optional !== 'boolean') reject('optional', 'true or false');
   for (const [name, needed] of Object.entries(NEEDS)) {
-    if (name in fault && !(needed in fault)) throw new TypeError(`a fault's ${name} needs ${needed}`);
+    if (name in fault && !(needed in fault)) throw codedError('INVALID_FAULT', `a fault's ${name} needs ${needed}`);
   }
 }

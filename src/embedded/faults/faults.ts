@@ -4,6 +4,7 @@ import { CloseConnection } from '../../broker/handlers/handler.ts';
 import type { RequestContext } from '../../broker/handlers/request-context.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { MemoryFileSystem } from '../../common/platform/files/memory-file-system.ts';
+import { codedError } from '../../common/text/coded-errors.ts';
 import { OWN_CLIENT_ID } from '../link.ts';
 import { ActiveFault, type HeldRequest, type InjectedFault } from './active-fault.ts';
 import { failEntries, hasEntryErrors } from './entry-errors.ts';
@@ -177,7 +178,7 @@ export class Faults {
   #disk(): MemoryFileSystem {
     const disk = this.#options.disk();
     if (disk !== null) return disk;
-    throw new TypeError('refuseWrites: only in-memory brokers support disk faults');
+    throw codedError('INVALID_FAULT', 'refuseWrites: only in-memory brokers support disk faults');
   }
 
   async #applyToRequest(active: ActiveFault, request: AffectedRequest, context: RequestContext): Promise<void> {
