@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { NODE_VERSIONS, root, SHIPPED_NODE_MAJOR } from '../common/project.mjs';
 import { asCommonJs } from './common-js.mjs';
 import { buildConsole } from './console.mjs';
-import { command, facade, libraryFacade, libraryLoader } from './entry-files.mjs';
+import { command, facade, libraryFacade, libraryLoader, loader } from './entry-files.mjs';
 import { refreshIndexes } from './indexes.mjs';
 import { withLibraries } from './libraries.mjs';
 import { packagesOf, writeNotices } from './packages.mjs';
@@ -166,13 +166,19 @@ const workerBuilds = [
 
 const { index: library, ...subpaths } = entries;
 
+/**
+ * Where the code of `NAME/index` is built: in `NAME/NAME.cjs`, because the code cache needs distinct file names.
+ * @param {string} name
+ */
+const codeOf = (name) => `${dirname(name)}/${dirname(name)}`;
+
 /** @type {(typeof settings)[]} */
 const entryBuilds = [
   {
     ...commonJs,
     entryPoints: {
       library,
-      ...subpaths,
+      ...Object.fromEntries(Object.entries(subpaths).map(([name, source]) => [codeOf(name), source])),
       'cli/start': 'src/cli/start.ts',
       'cli/test-mode': 'src/cli/test-mode/test-mode.ts',
     },
@@ -197,11 +203,15 @@ const entryBuilds = [
 function writeEntryFiles(outputs) {
   /** @param {string} name */
   const exportsOf = (name) => outputs[`dist/${name}.cjs`]?.exports ?? [];
+  /** @type {Record<string, string>} */
   const files = {
     'index.cjs': libraryLoader,
     'index.js': libraryFacade(exportsOf('library')),
-    ...Object.fromEntries(Object.keys(subpaths).map((name) => [`${name}.js`, facade(exportsOf(name))])),
   };
+  for (const name of Object.keys(subpaths)) {
+    files[`${name}.cjs`] = loader(`${dirname(name)}.cjs`);
+    files[`${name}.js`] = facade(exportsOf(codeOf(name)));
+  }
   for (const [name, text] of Object.entries(files)) writeFileSync(join(root, 'dist', name), `${inLibrary}\n${text}`);
   writeFileSync(join(root, 'dist/cli/main.js'), `#!/usr/bin/env node\n${inCommand}\n${command}`, { mode: 0o755 });
 }

@@ -12,6 +12,15 @@ module.exports = cached ?? require("./library.cjs");
 `;
 
 /**
+ * The `index.cjs` of another entry point.
+ * @param {string} file the name of its code, in the same directory
+ */
+export const loader = (file) => `const { join } = process.getBuiltinModule("node:path");
+const cached = require("../code-cache.cjs").loadShared(join(__dirname, "..", ".."), join(__dirname, "${file}"));
+module.exports = cached ?? require("./${file}");
+`;
+
+/**
  * The library's `index.js`. It loads the package by name, which still resolves after a bundler has moved this file.
  * @param {string[]} names
  */

@@ -13,21 +13,40 @@ import { type Context, isContext, runInThisContext, Script } from 'node:vm';
 /** An entry starts with a SHA-1 of its source and its code, since V8 checks only the length of the source. */
 const DIGEST_BYTES = 20;
 
+/** The entry points share one cache, and with it their modules. Jest runs this file anew for each test file. */
+let shared: CodeCache | undefined;
+
 /**
  * Returns the exports of a file in the package. Returns undefined if there can be no cache, and the caller must use
  * `require` instead.
  * @param savesOnExit whether to write the cache when the process succeeds, in addition to when Samsa asks for it
  */
 export function loadCached(packageDirectory: string, file: string, savesOnExit = false): unknown {
+  const cache = cacheFor(packageDirectory, file);
+  if (cache === undefined) return;
+
+  cache.startSaving();
+  if (savesOnExit) process.once('exit', (code) => code === 0 && cache.finish());
+  return cache.load(file);
+}
+
+/**
+ * Like `loadCached`, for an entry point without a broker. It needs the cache only to share its classes with the library
+ * in a test runner such as Jest, whose `require.cache` cannot be written to.
+ */
+export function loadShared(packageDirectory: string, file: string): unknown {
+  return isMainContext() ? undefined : cacheFor(packageDirectory, file)?.load(file);
+}
+
+function cacheFor(packageDirectory: string, file: string): CodeCache | undefined {
   if ('bun' in process.versions || 'deno' in process.versions || process.env.NODE_DISABLE_COMPILE_CACHE) return;
   // A bundler may have moved the caller out of the package.
   const directory = existsSync(file) ? cacheDirectory(packageDirectory) : undefined;
   const context = ownContext();
   if (directory === undefined || context === undefined) return;
 
-  const cache = new CodeCache(directory, context);
-  if (savesOnExit) process.once('exit', (code) => code === 0 && cache.finish());
-  return cache.load(file);
+  shared ??= new CodeCache(directory, context);
+  return shared;
 }
 
 class CodeCache {
@@ -37,6 +56,8 @@ class CodeCache {
   #missed: { readonly file: string; readonly entry: string; readonly source: string; readonly script: Script }[] = [];
   /** Through `require.cache`, the package's other entry points share their classes with this one. */
   readonly #modules: Record<string, Module | undefined>;
+  /** False until a file is loaded that can start a broker, because only a broker asks to save. */
+  #isSaving = false;
 
   constructor(directory: string, context: Context | null) {
     this.#directory = directory;
@@ -69,13 +90,20 @@ class CodeCache {
     const script = new Script(wrapped, { filename: file, cachedData });
     if (cachedData !== undefined && !script.cachedDataRejected) return script;
 
-    // Subscribe only while there is something to save, since a subscription keeps a finished test file in memory.
-    if (this.#missed.length === 0) {
-      subscribe('samsa:ready', this.#save);
-      subscribe('samsa:used', this.finish);
-    }
     this.#missed.push({ file, entry, source, script });
+    if (this.#isSaving && this.#missed.length === 1) this.#subscribe();
     return script;
+  }
+
+  startSaving(): void {
+    if (!this.#isSaving && this.#missed.length > 0) this.#subscribe();
+    this.#isSaving = true;
+  }
+
+  /** Subscribe only while there is something to save, since a subscription keeps a finished test file in memory. */
+  #subscribe(): void {
+    subscribe('samsa:ready', this.#save);
+    subscribe('samsa:used', this.finish);
   }
 
   /** V8 accepts only code that was compiled by the same version and with the same flags, which the tag stands for. */
@@ -119,12 +147,16 @@ function digestOf(source: string, code: Buffer): Buffer {
   return hash('sha1', hash('sha1', source) + hash('sha1', code), 'buffer');
 }
 
+function isMainContext(): boolean {
+  return runInThisContext('Object') === Object;
+}
+
 /**
  * The `vm` context in which a test runner such as Jest runs this file, or null for the main one. Samsa must run in the
  * same context, or its errors and arrays would not be instances of the test's classes. Undefined if it is not found.
  */
 function ownContext(): Context | null | undefined {
-  if (runInThisContext('Object') === Object) return null;
+  if (isMainContext()) return null;
   // Node calls a getter of a context's global object on the object that stands for the context.
   const probe = 'samsaContext';
   Object.defineProperty(globalThis, probe, {

@@ -25,6 +25,15 @@ test("errors and results belong to the test's own classes, although the code com
   await broker.close();
 });
 
+test.each([
+  ['samsa-kafka', 'samsa-kafka/queue', 'samsa-kafka/protocol'],
+  ['samsa-kafka/protocol', 'samsa-kafka/queue', 'samsa-kafka'],
+])('%s, %s and %s export the same KafkaError', (...entries) => {
+  jest.isolateModules(() => {
+    expect(new Set(entries.map((entry) => require(entry).KafkaError)).size).toBe(1);
+  });
+});
+
 const workers = () => process.report.getReport().workers.length;
 
 test('compaction runs in a worker thread', () =>
