@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { slowTests } from './test/manifest.ts';
 import { isLong } from './test/support/long.ts';
-import { SLOW_FILES } from './test/support/slow.ts';
 import { POLL_TIMEOUT_MS, TEST_TIMEOUT_MS } from './test/support/timeouts.ts';
 
 /** Takes a quarter as long as all other files combined. */
@@ -35,15 +35,16 @@ const moduleCache = `node_modules/.cache/vitest-${lockHash.slice(0, 12)}`;
 
 /** Set by scripts/test.mjs. */
 const files = process.env.SAMSA_TEST_FILES;
+const slowFiles = Object.values(slowTests).flatMap((entry) => entry.files);
 
 export default defineConfig({
   test: {
     ...commandLineOptions,
     tags,
     sequence: { sequencer: LongestFirst },
-    include: files === 'slow' ? SLOW_FILES : ['test/**/*.test.ts'],
+    include: files === 'slow' ? slowFiles : ['test/**/*.test.ts'],
     exclude: [
-      ...(files === 'fast' ? SLOW_FILES : []),
+      ...(files === 'fast' ? slowFiles : []),
       // Only `npm run fuzz` runs this file, because a seed does not determine the IDs and timing of a broker process.
       ...(process.env.FUZZ_SECONDS === undefined ? ['test/fuzz/broker.fuzz.test.ts'] : []),
     ],

@@ -14,6 +14,7 @@ const checks = {
   types: ['typescript/bin/tsc'],
   'types of the console': ['typescript/bin/tsc', '-p', 'console'],
   'layers and cycles': ['vitest/vitest.mjs', 'run', '--reporter=dot', 'test/repository/layering.test.ts'],
+  'test manifest': ['vitest/vitest.mjs', 'run', '--reporter=dot', 'test/repository/manifest.test.ts'],
   'dead code': ['knip/bin/knip.js'],
 };
 

@@ -1,118 +1,215 @@
 /**
- * `npm run test:release` and `npm run test:nightly`: runs the jobs of a tier (`test/tiers.mjs`), each with its own log in
- * `.cache/tiers/`. Ends with `N passed, N failed, N skipped`, which counts jobs. The release tier does not repeat a job
- * that has passed on the same code, so running it again resumes it.
+ * `npm run test:affected -- BASE`, `npm run test:release` and `npm run test:nightly`: runs the jobs of a tier
+ * (`test/tiers.mjs`), each with its own log in `.cache/tiers/`. Ends with the jobs that did not run or failed, and
+ * `N passed, N failed, N not run`. Exits with 1 if a job failed, and otherwise with 2 if one did not run. Only the
+ * nightly tier repeats a job that has passed on the same code, so running another tier again resumes it.
  *
- *   NAME …               selects jobs by name, or by kind: `gate`, `simulation`, `disk`, `compat`
+ *   NAME …               selects jobs by name, or by kind: `gate`, `slow`, `simulation`, `disk`, `compat`
  *   --shard INDEX/COUNT  runs one part of the selected jobs, such as `2/8`
  *   --list               prints the selected jobs without running them
  *   --again              also runs the jobs that have passed
+ *   --bail               starts no job after a failure
+ *   --budget MINUTES     starts no job that is expected to end later than this
  *   --parallel N         how many jobs run side by side, unless one must run alone (2)
  *   --limit MINUTES      after how long a job counts as hung
  */
 import { execFileSync, spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { root, stop } from './common/project.mjs';
-import { inShard, tiers } from './test/tiers.mjs';
-
-/** @typedef {'passed' | 'failed' | 'skipped'} Outcome */
+import { entriesAffectedBy } from './test/affected.mjs';
+import { isOptional, unmetNeeds } from './test/needs.mjs';
+import { affectedJobs, inShard, nightlyJobs, releaseJobs } from './test/tiers.mjs';
+import { changedSince, hashOfTree } from './test/working-tree.mjs';
 
 /** @import { Job } from './test/tiers.mjs' */
 
-/** Changes to these files keep earlier results valid. The recipes are programs, so they count as code. */
+/** @typedef {{ outcome: 'passed' | 'failed' | 'not run', details: string }} Result */
+
+/** Changes to these files keep the release tier's results valid. The recipes are programs, so they count as code. */
 const DOCS = /\.md$|^docs\/(?!recipes\/)/;
 /** How long the processes of a stopped job have to remove their mounts, namespaces and containers. */
 const GRACE_MS = 10_000;
 
 const {
   values: options,
-  positionals: [tier, ...words],
+  positionals: [tierName = '', ...words],
 } = parseArgs({
   options: {
     shard: { type: 'string', default: '1/1' },
     list: { type: 'boolean', default: false },
     again: { type: 'boolean', default: false },
+    bail: { type: 'boolean', default: false },
+    budget: { type: 'string', default: 'Infinity' },
     parallel: { type: 'string', default: '2' },
     limit: { type: 'string' },
   },
   allowPositionals: true,
 });
-if (tier !== 'release' && tier !== 'nightly') stop('the tier must be release or nightly.');
-const { jobs: all, limitMinutes, isResumable } = tiers[tier];
-/** @type {(job: Job, word: string) => boolean} */
-const matches = ({ name }, word) => name === word || name.startsWith(`${word}:`);
-const unknown = words.find((word) => !all.some((job) => matches(job, word)));
-if (unknown !== undefined) stop(`there is no job ${unknown}. \`npm run test:${tier} -- --list\` prints the jobs.`);
 if (!(Number(options.parallel) >= 1)) stop('--parallel must be at least 1.');
-const selected = all.filter((job) => words.length === 0 || words.some((word) => matches(job, word)));
-const jobs = inShard(selected, options.shard);
-const directory = join(root, '.cache', 'tiers', tier);
-const interruption = new AbortController();
+if (!(Number(options.budget) > 0)) stop('--budget must be a number of minutes, such as 15.');
+const base = tierName === 'affected' ? words.shift() : undefined;
 
-if (options.list) {
-  const width = Math.max(...jobs.map(({ name }) => name.length));
-  for (const { name, command } of jobs) console.log(`${name.padEnd(width)}  ${command}`);
-} else {
+/**
+ * A job that takes longer than `limitMinutes` counts as hung. A job that has passed is not repeated while `hashOfCode`
+ * returns the same.
+ * @type {Record<string, { jobs: () => Job[], limitMinutes: number, hashOfCode?: () => string }>}
+ */
+const TIERS = {
+  affected: { jobs: jobsOfChanges, limitMinutes: 45, hashOfCode: () => hashOfTree() },
+  release: { jobs: releaseJobs, limitMinutes: 45, hashOfCode: () => hashOfTree(DOCS) },
+  nightly: { jobs: nightlyJobs, limitMinutes: 180 },
+};
+const tier = TIERS[tierName] ?? stop('the tier must be affected, release or nightly.');
+const jobs = inShard(named(tier.jobs()), options.shard);
+const directory = join(root, '.cache', 'tiers', tierName);
+const code = tier.hashOfCode?.();
+const interruption = new AbortController();
+/** @type {Map<Job, Result>} */
+const results = new Map();
+const deadlineMs = performance.now() + Number(options.budget) * 60_000;
+
+if (tierName === 'affected') printPlan();
+else if (options.list) for (const { name, command } of jobs) console.log(name.padEnd(36), command);
+
+if (!options.list) {
   mkdirSync(directory, { recursive: true });
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interruption.abort());
-  const { passed, failed, skipped } = await runAll();
-  if (interruption.signal.aborted) stop(`interrupted.${isResumable ? ' Run the same command to resume.' : ''}`);
-  console.log(['=== summary', ...skipped, ...failed].join('\n'));
-  console.log(`${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped`);
-  process.exitCode = passed.length > 0 && failed.length === 0 ? 0 : 1;
-}
-
-/** Returns a line for each job, grouped by outcome. */
-async function runAll() {
-  const code = hashOfCode();
-  /** @type {Record<Outcome, string[]>} */
-  const lines = { passed: [], failed: [], skipped: [] };
-  /** @param {Job[]} queue */
-  const drain = async (queue) => {
-    for (let job = queue.shift(); job !== undefined && !interruption.signal.aborted; job = queue.shift()) {
-      const [outcome, details] = await resultOf(job, code);
-      lines[outcome].push(`${job.name} ${outcome} ${details}`);
-      console.log(`[${Object.values(lines).flat().length}/${jobs.length}] ${lines[outcome].at(-1)}`);
-    }
-  };
   await drain(jobs.filter(({ isAlone }) => isAlone));
   const others = jobs.filter(({ isAlone }) => !isAlone);
   await Promise.all(Array.from({ length: Number(options.parallel) }, () => drain(others)));
-  return lines;
+  summarize();
+}
+
+function jobsOfChanges() {
+  if (base === undefined) stop('name the commit to compare with: `npm run test:affected -- main`.');
+  const files = changedSince(base);
+  const affected = files.map(entriesAffectedBy);
+  console.log(`Files changed since ${base}: ${files.length}`);
+  for (const [at, file] of files.entries()) if (affected[at]?.length === 0) console.log(`  ${file} selects nothing`);
+  return affectedJobs([...new Set(affected.flat())]);
+}
+
+/**
+ * Returns the jobs that the command line names, or all of them.
+ * @param {Job[]} all
+ */
+function named(all) {
+  /** @type {(job: Job, word: string) => boolean} */
+  const matches = ({ name }, word) => name === word || name.startsWith(`${word}:`);
+  const unknown = words.find((word) => !all.some((job) => matches(job, word)));
+  if (unknown !== undefined) stop(`there is no job ${unknown} in this run. --list prints the jobs.`);
+  return all.filter((job) => words.length === 0 || words.some((word) => matches(job, word)));
+}
+
+/** Prints each job with its estimate, and the time at which it is expected to end. */
+function printPlan() {
+  let totalSeconds = 0;
+  /** @param {number} seconds */
+  const minutes = (seconds) => `${(seconds / 60).toFixed(1)} min`;
+  console.log('=== plan');
+  for (const job of jobs) {
+    const { name, seconds = 0, needs } = job;
+    const isOverBudget = totalSeconds + seconds > Number(options.budget) * 60;
+    const note = hasPassed(job)
+      ? 'passed earlier'
+      : (unmetNeeds(needs) ?? (isOverBudget ? 'over the budget' : undefined));
+    if (note === undefined) totalSeconds += seconds;
+    console.log(name.padEnd(36), `${seconds} s`.padStart(6), ` ${note ?? `done at ${minutes(totalSeconds)}`}`);
+  }
+  console.log(`Expected time: ${minutes(totalSeconds)} on two idle cores`);
+}
+
+/** @param {Job[]} queue */
+async function drain(queue) {
+  for (let job = queue.shift(); job !== undefined; job = queue.shift()) {
+    const result = await resultOf(job);
+    results.set(job, result);
+    if (result.outcome !== 'not run') console.log(`[${results.size}/${jobs.length}] ${lineOf(job)}`);
+  }
+}
+
+function summarize() {
+  const passed = jobsThat('passed');
+  const failed = jobsThat('failed');
+  const notRun = jobsThat('not run');
+  console.log(['=== summary', ...notRun.map(lineOf), ...failed.map(lineOf)].join('\n'));
+  if (interruption.signal.aborted && code !== undefined) console.log('Run the same command to resume.');
+  console.log(`${passed.length} passed, ${failed.length} failed, ${notRun.length} not run`);
+
+  // A change may affect nothing, but another tier has to run something.
+  const isEmpty = passed.length === 0 && tierName !== 'affected';
+  if (failed.length > 0) process.exitCode = 1;
+  else if (isEmpty || notRun.some(({ needs }) => !isOptional(needs))) process.exitCode = 2;
+}
+
+/** @param {Result['outcome']} outcome */
+function jobsThat(outcome) {
+  return jobs.filter((job) => results.get(job)?.outcome === outcome);
+}
+
+/** @param {Job} job */
+function lineOf(job) {
+  const result = results.get(job);
+  return `${job.name} ${result?.outcome} ${result?.details}`;
+}
+
+/** @type {(job: Job, extension: 'log' | 'passed') => string} */
+function fileOf({ name }, extension) {
+  return join(directory, `${name.replace(':', '-')}.${extension}`);
+}
+
+/** @param {Job} job */
+function hasPassed(job) {
+  const stamp = fileOf(job, 'passed');
+  return !options.again && existsSync(stamp) && readFileSync(stamp, 'utf8') === code;
+}
+
+/** @param {Job} job */
+function reasonNotToRun({ needs, seconds = 0 }) {
+  const unmet = unmetNeeds(needs);
+  if (unmet !== undefined) return unmet;
+  if (interruption.signal.aborted) return 'the run was interrupted';
+  if (options.bail && jobsThat('failed').length > 0) return 'an earlier job failed';
+  if (performance.now() + seconds * 1000 > deadlineMs) return 'it would exceed the budget';
+  return undefined;
 }
 
 /**
  * @param {Job} job
- * @param {string} code
- * @returns {Promise<[outcome: Outcome, details: string]>}
+ * @returns {Promise<Result>}
  */
-async function resultOf({ name, command, needs }, code) {
-  if (needs !== undefined && process.env[needs] === undefined) return ['skipped', `because ${needs} is not set`];
-  const base = join(directory, name.replace(':', '-'));
-  const log = `${base}.log`;
-  const stamp = `${base}.passed`;
-  if (!options.again && existsSync(stamp) && readFileSync(stamp, 'utf8') === code) return ['passed', 'earlier'];
+async function resultOf(job) {
+  if (hasPassed(job)) return { outcome: 'passed', details: 'earlier' };
+  const reason = reasonNotToRun(job);
+  if (reason !== undefined) return { outcome: 'not run', details: `because ${reason}` };
+
+  const log = fileOf(job, 'log');
+  const stamp = fileOf(job, 'passed');
   rmSync(stamp, { force: true });
-  console.log(`=== ${name}`);
+  console.log(`=== ${job.name}`);
   const startedMs = performance.now();
-  const problem = await run(command, log);
-  const after = `after ${Math.round((performance.now() - startedMs) / 1000)} s`;
+  const problem = await run(job.command, log);
+  const estimate = job.seconds === undefined ? '' : ` (estimate: ${job.seconds} s)`;
+  const after = `after ${Math.round((performance.now() - startedMs) / 1000)} s${estimate}`;
+
+  if (problem !== undefined && interruption.signal.aborted) {
+    return { outcome: 'not run', details: 'to its end, because the run was interrupted' };
+  }
   if (problem !== undefined) {
     // A CI machine's files are gone by the time somebody reads its output.
     if (process.env.CI) console.log(readFileSync(log, 'utf8'));
-    return ['failed', `${after}: ${problem}; see ${log}`];
+    return { outcome: 'failed', details: `${after}: ${problem}; see ${log}` };
   }
-  if (hashOfCode() !== code) {
+  if (tier.hashOfCode?.() !== code) {
     interruption.abort();
-    return ['failed', `${after}: the code changed during the run`];
+    return { outcome: 'failed', details: `${after}: the code changed during the run` };
   }
-  if (isResumable) writeFileSync(stamp, code);
-  return ['passed', after];
+  if (code !== undefined) writeFileSync(stamp, code);
+  return { outcome: 'passed', details: after };
 }
 
 /**
@@ -126,7 +223,7 @@ async function run(command, log) {
   const env = { ...process.env, NO_COLOR: '1', ...environment };
   const child = spawn(process.execPath, args, { cwd: root, env, stdio: ['ignore', output, output] });
   closeSync(output);
-  const limitMs = Number(options.limit ?? limitMinutes) * 60_000;
+  const limitMs = Number(options.limit ?? tier.limitMinutes) * 60_000;
   const ended = await Promise.race([
     once(child, 'exit', { signal: interruption.signal }).catch(() => undefined),
     sleep(limitMs, undefined, { ref: false }),
@@ -155,7 +252,7 @@ function parsed(line) {
  * @param {number} pid
  */
 async function killTree(pid) {
-  const rows = [...outputOf('ps', '-A', '-o', 'pid,ppid').matchAll(/(\d+) +(\d+)/g)];
+  const rows = [...execFileSync('ps', ['-A', '-o', 'pid,ppid'], { encoding: 'utf8' }).matchAll(/(\d+) +(\d+)/g)];
   let pids = [pid];
   for (const parent of pids) pids.push(...rows.filter((row) => Number(row[2]) === parent).map((row) => Number(row[1])));
   /** @param {NodeJS.Signals | 0} signal */
@@ -171,23 +268,4 @@ async function killTree(pid) {
   send('SIGTERM');
   for (const endMs = Date.now() + GRACE_MS; pids.length > 0 && Date.now() < endMs; send(0)) await sleep(100);
   send('SIGKILL');
-}
-
-/** Identifies the Node version and the working tree, including uncommitted changes but without the docs. */
-function hashOfCode() {
-  if (!isResumable) return '';
-  const hash = createHash('sha256').update(process.version);
-  for (const path of outputOf('git', 'ls-files', '-co', '--exclude-standard', '-z').split('\0').sort()) {
-    const isCode = !DOCS.test(path) && statSync(join(root, path), { throwIfNoEntry: false })?.isFile();
-    if (isCode) hash.update(`\0${path}\0`).update(readFileSync(join(root, path)));
-  }
-  return hash.digest('hex');
-}
-
-/**
- * @param {string} command
- * @param {string[]} args
- */
-function outputOf(command, ...args) {
-  return execFileSync(command, args, { cwd: root, encoding: 'utf8', maxBuffer: Infinity });
 }

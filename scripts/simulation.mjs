@@ -11,8 +11,8 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { simulations } from '../test/manifest.ts';
 import { ensureInstalled, root } from './common/bootstrap.mjs';
-import { simulations } from './simulation/catalogue.mjs';
 import { reportCoverage } from './simulation/recovery-coverage.mjs';
 
 /**
@@ -44,7 +44,7 @@ const directory = join(root, '.cache', 'simulation');
 const outfile = join(directory, 'simulate.mjs');
 mkdirSync(directory, { recursive: true });
 await build({
-  entryPoints: [join(root, 'test/simulation/simulate.ts')],
+  stdin: { contents: programOfAll(), resolveDir: root },
   outfile,
   bundle: true,
   platform: 'node',
@@ -77,6 +77,16 @@ if (!isOne) {
   const disk = values.disk && ` --disk ${values.disk}`;
   console.log(`${kind}: seeds ${next} to ${end - 1}`);
   console.log(`To repeat them: npm run test:simulation -- ${kind} --first ${next} --seeds ${count}${disk}`);
+}
+
+/** One program runs every simulation, so that `--coverage` can add up their runs. */
+function programOfAll() {
+  const runnable = Object.entries(simulations).filter(([, { run }]) => run !== undefined);
+  return [
+    "import { main } from './test/simulation/simulate.ts';",
+    ...runnable.map(([, { run, files }], at) => `import { ${run} as run${at} } from './${files[0]}';`),
+    `await main({ ${runnable.map(([name], at) => `'${name}': run${at}`).join(', ')} });`,
+  ].join('\n');
 }
 
 /** @typedef {{ counts: typeof totals, faults: { faults: Record<string, number>, states?: Set<string> }[] }} Report */

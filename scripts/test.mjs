@@ -4,7 +4,7 @@
  *
  * One of these may come first:
  *
- *   --slow        the files that take longest (`test/support/slow.ts`)
+ *   --slow        the files that take longest (`slowTests` in `test/manifest.ts`)
  *   --long        the cases that the gate leaves out (`test/support/long.ts`)
  *   --disk NAME   selects a disk profile (`test/support/disk-profiles/profiles.ts`)
  *   --properties  the property-based tests, with a new seed

@@ -10,9 +10,13 @@ const CHROME = '/usr/bin/google-chrome';
 /** These flags stop Chromium from contacting update servers and other vendor services. */
 const args = ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'];
 
+export function findChromium(): string | undefined {
+  return [HEADLESS_SHELL, CHROME].find(existsSync);
+}
+
 /** Installs Chromium if necessary, and returns the launch options for Playwright or Puppeteer. */
 export function chromiumOptions(): { executablePath: string; args: string[] } {
-  const executablePath = [HEADLESS_SHELL, CHROME].find(existsSync) ?? installHeadlessShell();
+  const executablePath = findChromium() ?? installHeadlessShell();
   // Chromium's sandbox refuses to run as root.
   return { executablePath, args: [...args, '--disable-gpu', ...(process.getuid?.() === 0 ? ['--no-sandbox'] : [])] };
 }

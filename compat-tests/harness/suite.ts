@@ -11,7 +11,7 @@ const args: string[] = JSON.parse(process.env.COMPAT_OPTIONS ?? '[]');
 /** Whether the suite has the option `--short`, and so leaves some scenarios to the nightly tier. */
 export const isShort = args.includes('--short');
 
-/** Parses the suite's options: those of its form in `suites.ts`, and those after `--` on the command line. */
+/** Parses the suite's options: those of its form in `test/manifest.ts`, and those after `--` on the command line. */
 export function suiteOptions<const T extends NonNullable<ParseArgsConfig['options']>>(options: T) {
   return parseArgs({ args: args.filter((arg) => arg !== '--short'), options }).values;
 }
@@ -77,5 +77,5 @@ export function keepOnFailure(directory: string): void {
 
 /** Guards code that changes mounts or network settings, and so must not run on the host. */
 export function assertSandboxed(): void {
-  assert.ok(process.env.COMPAT_SANDBOX, 'this suite needs `isSandboxed` in suites.ts');
+  assert.ok(process.env.COMPAT_SANDBOX, 'this suite needs `isSandboxed` in test/manifest.ts');
 }

@@ -1,77 +1,112 @@
-/** The jobs of `npm run test:release` and `npm run test:nightly` (ADR 0148). */
-import { suites } from '../../compat-tests/suites.ts';
-import { simulations } from '../simulation/catalogue.mjs';
+/** Turns the entries of the manifest into the jobs of `test:affected`, `test:release` and `test:nightly` (ADR 0148). */
+import { globSync } from 'node:fs';
+import { sep } from 'node:path';
+import { FIRST_SEED, simulations, slowTests, suites, variants } from '../../test/manifest.ts';
+import { root } from '../common/project.mjs';
 
-/** @typedef {{ name: string, command: string, needs: string | undefined, isAlone: boolean }} Job */
+/** @import { Entry, Need } from '../../test/manifest.ts' */
 
-/** The disk profiles (`test/support/disk-profiles/profiles.ts`). */
-const DISKS = ['windows', 'case-insensitive'];
-/** `npm test` and `npm test -- --long` use lower seeds. */
-const FIRST_SEED = 1_000_000;
+/**
+ * An entry with its commands. A command has environment variables, a script and its arguments. All paths are relative
+ * to the repository's root, and `runners` are the programs that run the entry's `files`.
+ * @typedef {Entry & { name: string, short?: string, full?: string | undefined, runners: string[], isAlone: boolean }} Runnable
+ */
+
+/**
+ * A job that `isAlone` keeps all cores busy, or needs the machine to itself. Only short forms have an estimate.
+ * @typedef {{ name: string, command: string, needs: readonly Need[], isAlone: boolean, seconds?: number }} Job
+ */
 
 const COMPAT = 'scripts/run.mjs compat-tests/harness/vitest/run.ts';
+const VITEST = ['scripts/test.mjs', 'scripts/test/{vitest,ensure-built,*-reporter}.mjs', 'vitest.config.ts'];
 
-/**
- * A job that keeps all cores busy, or needs the machine to itself.
- * @type {(name: string, command: string, needs?: string) => Job}
- */
-const alone = (name, command, needs) => ({ name, command, needs, isAlone: true });
-/** @type {(name: string, args: string) => Job} */
-const simulation = (name, args) => alone(`simulation:${name}`, `scripts/simulation.mjs ${args}`);
+/** @type {Runnable[]} */
+export const entries = [
+  ...Object.entries(variants).map(([name, variant]) => ({ ...variant, name, runners: [], isAlone: true })),
+  ...Object.entries(slowTests).map(([name, tests]) => ({
+    ...tests,
+    name: `slow:${name}`,
+    short: `scripts/test.mjs ${filesOf(tests.files).join(' ')}`,
+    runners: VITEST,
+    isAlone: true,
+  })),
+  ...Object.entries(simulations).map(([name, simulation]) => ({
+    ...simulation,
+    name: `simulation:${name}`,
+    short: `scripts/simulation.mjs ${name} --first ${FIRST_SEED} ${simulation.short}`,
+    full: `scripts/simulation.mjs ${name} --seeds ${simulation.seeds}`,
+    runners: ['scripts/simulation.mjs', 'scripts/simulation', 'test/simulation/{simulate,weak-waits}.ts'],
+    isAlone: true,
+  })),
+  ...Object.entries(suites).map(([name, suite]) => ({
+    ...suite,
+    name: `compat:${name}`,
+    files: suite.files.concat(suite.setup ?? []).map((file) => `compat-tests/${file}`),
+    short: `${COMPAT} ${name} --short`,
+    full: suite.tier === 'gate' && suite.short === undefined ? undefined : `${COMPAT} ${name} --full`,
+    runners: ['scripts/run.mjs', 'compat-tests/harness/vitest', 'compat-tests/package*.json'],
+    isAlone: suite.isAlone ?? false,
+  })),
+];
 
-/**
- * A job's `command` has environment variables, a script and its arguments. `needs` and `isAlone` are as in
- * `compat-tests/suites.ts`. A job that takes longer than `limitMinutes` counts as hung.
- */
-export const tiers = {
-  /** Every suite and simulation in a short form, with fixed seeds. */
-  release: {
-    limitMinutes: 45,
-    isResumable: true,
-    jobs: [
-      alone('gate:check', 'scripts/check.mjs'),
-      alone('gate:test', 'scripts/test.mjs'),
-      alone('gate:slow', 'scripts/test.mjs --slow'),
-      alone('gate:compat', COMPAT),
-      alone('long', 'scripts/test.mjs --long'),
-      alone('shipped-node', 'scripts/shipped-node.mjs'),
-      alone('fuzz', `FUZZ_SEED=${FIRST_SEED} FUZZ_SECONDS=3 scripts/fuzz.mjs`),
-      ...Object.entries(simulations).map(([name, { short }]) =>
-        simulation(name, `${name} --first ${FIRST_SEED} ${short}`),
-      ),
-      ...DISKS.flatMap((disk) => [
-        alone(`disk:${disk}`, `scripts/test.mjs --disk ${disk} test/broker/log/ test/admin/backup/`),
-        simulation(`cluster-${disk}`, `cluster --disk ${disk} --first ${FIRST_SEED} --seeds 10`),
-      ]),
-      ...Object.entries(suites)
-        .filter(([, { tier }]) => tier === 'nightly')
-        .map(([name, { needs, isAlone = false }]) => ({
-          name: `compat:${name}`,
-          command: `${COMPAT} ${name} --short`,
-          needs,
-          isAlone,
-        })),
-    ],
-  },
-  /** Everything that `.ci/run` leaves out, in full and with new seeds. */
-  nightly: {
-    limitMinutes: 180,
-    isResumable: false,
-    jobs: [
-      alone('long', 'scripts/test.mjs --long'),
-      alone('properties', 'scripts/test.mjs --properties'),
-      alone('fuzz', 'scripts/fuzz.mjs'),
-      ...Object.entries(simulations).map(([name, { seeds }]) => simulation(name, `${name} --seeds ${seeds}`)),
-      ...DISKS.flatMap((disk) => [
-        alone(`disk:${disk}`, `scripts/test.mjs --disk ${disk} test/broker/ test/admin/backup/ test/simulation/`),
-        simulation(`cluster-${disk}`, `cluster --disk ${disk} --seeds 500`),
-      ]),
-      ...Object.entries(suites)
-        .filter(([, { tier, short }]) => tier === 'nightly' || short !== undefined)
-        .map(([name, { needs }]) => alone(`compat:${name}`, `${COMPAT} ${name} --full`, needs)),
-    ],
-  },
+/** The steps of `.ci/run`. Each runs the gate's entries of one kind in a single process. */
+const GATE = {
+  check: 'scripts/check.mjs',
+  test: 'scripts/test.mjs',
+  slow: 'scripts/test.mjs --slow',
+  compat: COMPAT,
 };
+
+/**
+ * The gate, and every other entry in its short form.
+ * @returns {Job[]}
+ */
+export function releaseJobs() {
+  const gate = Object.entries(GATE).map(([step, command]) => ({
+    name: `gate:${step}`,
+    command,
+    needs: [],
+    isAlone: true,
+  }));
+  return [...gate, ...entries.filter(({ tier }) => tier === 'release').flatMap(shortForm)];
+}
+
+/**
+ * Everything that the gate leaves out, in full and with new seeds.
+ * @returns {Job[]}
+ */
+export function nightlyJobs() {
+  return entries.flatMap(({ name, full, needs = [] }) =>
+    full === undefined ? [] : [{ name, command: full, needs, isAlone: true }],
+  );
+}
+
+/**
+ * The short forms of these entries, cheapest first. They run one at a time, so their times add up.
+ * @param {Runnable[]} affected
+ * @returns {Job[]}
+ */
+export function affectedJobs(affected) {
+  return affected.toSorted((a, b) => a.seconds - b.seconds).flatMap((entry) => shortForm({ ...entry, isAlone: true }));
+}
+
+/**
+ * @param {Runnable} entry
+ * @returns {Job[]}
+ */
+function shortForm({ name, short, needs = [], isAlone, seconds }) {
+  return short === undefined ? [] : [{ name, command: short, needs, isAlone, seconds }];
+}
+
+/**
+ * Returns the existing paths that match.
+ * @param {readonly string[]} globs
+ */
+export function filesOf(globs) {
+  return globSync([...globs], { cwd: root })
+    .map((path) => path.replaceAll(sep, '/'))
+    .sort();
+}
 
 /**
  * Returns every COUNTth job, starting with the INDEXth, so that similar jobs are spread over the shards.

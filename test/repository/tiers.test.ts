@@ -3,18 +3,18 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { suites } from '../../compat-tests/suites.ts';
-import { inShard, tiers } from '../../scripts/test/tiers.mjs';
+import { inShard, nightlyJobs, releaseJobs } from '../../scripts/test/tiers.mjs';
+import { simulations, suites } from '../manifest.ts';
 
 const root = join(import.meta.dirname, '../..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-const jobs = tiers.nightly.jobs.map(({ name }) => name);
+const jobs = nightlyJobs().map(({ name }) => name);
 
 test('a suite runs at night, unless the gate runs all of it', () => {
   const onlyInGate = Object.entries(suites).filter(([name]) => !jobs.includes(`compat:${name}`));
   expect(onlyInGate.filter(([, { tier, short }]) => tier !== 'gate' || short !== undefined)).toEqual([]);
-  expect(tiers.nightly.jobs.map(({ command }) => command)).toContain(
+  expect(nightlyJobs().map(({ command }) => command)).toContain(
     'scripts/run.mjs compat-tests/harness/vitest/run.ts faults --full',
   );
 });
@@ -22,18 +22,15 @@ test('a suite runs at night, unless the gate runs all of it', () => {
 test('the release tier has the steps of the gate, and a short form of every other nightly job', () => {
   const { scripts } = JSON.parse(read('package.json'));
   const steps = Array.from(read('.ci/run').matchAll(/^counted npm (?:run )?(\S+)$/gm), ([, name]) => scripts[name!]);
-  const gate = tiers.release.jobs.filter(({ name }) => name.startsWith('gate:'));
+  const gate = releaseJobs().filter(({ name }) => name.startsWith('gate:'));
   expect(gate.map(({ command }) => `node ${command}`)).toEqual(steps);
-  const missing = jobs.filter((job) => !tiers.release.jobs.some(({ name }) => name === job));
+  const missing = jobs.filter((job) => !releaseJobs().some(({ name }) => name === job));
   // `npm test` runs the property-based tests with a fixed seed.
   expect(missing.filter((job) => suites[job.replace('compat:', '')]?.tier !== 'gate')).toEqual(['properties']);
 });
 
 test('every simulation runs at night', () => {
-  const [table = ''] = /^const simulations\b.*?^\};/ms.exec(read('test/simulation/simulate.ts')) ?? [];
-  const implemented = Array.from(table.matchAll(/^ {2}'?([\w-]+)'?[:,]/gm), ([, name]) => `simulation:${name}`);
-  expect(implemented).toContain('simulation:power-cuts');
-  expect(jobs).toEqual(expect.arrayContaining([...implemented, 'simulation:planted']));
+  expect(jobs).toEqual(expect.arrayContaining(Object.keys(simulations).map((name) => `simulation:${name}`)));
 });
 
 test('the shards of the nightly workflow run every job once', () => {

@@ -5,104 +5,54 @@
  */
 
 import { inspect } from 'node:util';
-import { runConsumerGroup } from '../broker/coordinator/support/group-simulation.ts';
 import { plantedGroupBugs } from '../broker/coordinator/support/planted-group-bugs.ts';
-import { troubledWorld } from '../broker/raft/simulation/troubled-world.ts';
 import { describeLoss, type Loss } from './cluster/loss-watch.ts';
 import { plantedBugs } from './cluster/planted-bugs.ts';
-import { plantedBalancingBugs, runBalancing } from './cluster/run-balancing.ts';
-import { runCluster, runDurableCluster, runFlushingCluster, runUnflushedCluster } from './cluster/run-cluster.ts';
-import { runPlannedOperations } from './cluster/run-planned.ts';
-import { plantedCopyBugs, runQueueCopies } from './copies/run-queue-copies.ts';
-import { runCreatedTopics } from './created-topics.ts';
-import { runIdempotentProducers } from './idempotent-producers.ts';
-import { plantedMirrorBugs, runMirror } from './mirror/run-mirror.ts';
+import { plantedBalancingBugs } from './cluster/run-balancing.ts';
+import { plantedCopyBugs } from './copies/run-queue-copies.ts';
+import { plantedMirrorBugs } from './mirror/run-mirror.ts';
 import { catchBug, type PlantedBugs } from './planted-bug.ts';
-import { plantedPositionBugs, runPositions } from './positions.ts';
-import { runQuorum } from './quorum.ts';
-import { plantedSchedulerBugs, runScheduler } from './scheduler/run-scheduler.ts';
+import { plantedPositionBugs } from './positions.ts';
+import { plantedSchedulerBugs } from './scheduler/run-scheduler.ts';
 import { plantedJobBugs, plantedShareBugs } from './share/planted-bugs.ts';
-import { plantedFairnessBugs, runFairness } from './share/run-fairness.ts';
-import { runJobs } from './share/run-jobs.ts';
-import { runShareGroup } from './share/run-share-group.ts';
-import {
-  type FaultCounts,
-  runCrashPoints,
-  runDamagedFiles,
-  runDiskErrors,
-  runHandOvers,
-  runRefusals,
-} from './storage/crash-points.ts';
-import { runOutage } from './storage/run-outage.ts';
-import { runReplica } from './storage/run-replica.ts';
-import { runStorageCluster } from './storage/run-storage-cluster.ts';
-import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
+import { plantedFairnessBugs } from './share/run-fairness.ts';
+import type { FaultCounts } from './storage/crash-points.ts';
+import { plantedTierBugs } from './tier/run-tiered-cluster.ts';
 import type { LostRecord } from './transactions/history.ts';
 import { plantedFencingBugs } from './transactions/planted-bugs.ts';
-import { runFencing } from './transactions/run-fencing.ts';
-import { runPowerCuts, runTransactions } from './transactions/run-transactions.ts';
 import { holdWaitersWeakly } from './weak-waits.ts';
 
 /** Runs one simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 type Simulation = (seed: number) => Promise<unknown>;
 
-const simulations: Readonly<Record<string, Simulation>> = {
-  cluster: runCluster,
-  flushes: runFlushingCluster,
-  durable: runDurableCluster,
-  unflushed: runUnflushedCluster,
-  planned: runPlannedOperations,
-  'power-cuts': runPowerCuts,
-  'crash-points': runCrashPoints,
-  'disk-errors': runDiskErrors,
-  refusals: runRefusals,
-  'damaged-files': runDamagedFiles,
-  'hand-overs': runHandOvers,
-  replica: runReplica,
-  outages: runOutage,
-  storage: runStorageCluster,
-  balancing: runBalancing,
-  tiered: runTieredCluster,
-  transactions: runTransactions,
-  fencing: runFencing,
-  queues: runShareGroup,
-  fairness: runFairness,
-  jobs: runJobs,
-  scheduler: runScheduler,
-  mirror: runMirror,
-  copies: runQueueCopies,
-  groups: runConsumerGroup,
-  positions: runPositions,
-  topics: runCreatedTopics,
-  producers: runIdempotentProducers,
-  quorum: runQuorum,
-  raft: (seed) => troubledWorld(seed).run(),
-};
-
-holdWaitersWeakly();
 const [kind = 'cluster', first = '1', count = '1'] = process.argv.slice(2);
 const seeds = Array.from({ length: Number(count) }, (_, i) => Number(first) + i);
 const counts = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0, withStallHandovers: 0 };
 const faults: FaultCounts[] = [];
-if (kind === 'planted') {
-  await catchBugs({
-    ...plantedBugs,
-    ...plantedShareBugs,
-    ...plantedJobBugs,
-    ...plantedFairnessBugs,
-    ...plantedFencingBugs,
-    ...plantedSchedulerBugs,
-    ...plantedTierBugs,
-    ...plantedGroupBugs,
-    ...plantedPositionBugs,
-    ...plantedMirrorBugs,
-    ...plantedCopyBugs,
-    ...plantedBalancingBugs,
-  });
-} else await simulate(simulations[kind]!);
-await new Promise((resolve) => process.send?.({ counts, faults }, resolve) ?? resolve(null));
-// Exit explicitly, because killed brokers may still have pending work that would keep the process alive.
-process.exit();
+
+/** @param simulations the `run` functions of the manifest's simulations, by name */
+export async function main(simulations: Readonly<Record<string, Simulation>>): Promise<void> {
+  holdWaitersWeakly();
+  if (kind === 'planted') {
+    await catchBugs({
+      ...plantedBugs,
+      ...plantedShareBugs,
+      ...plantedJobBugs,
+      ...plantedFairnessBugs,
+      ...plantedFencingBugs,
+      ...plantedSchedulerBugs,
+      ...plantedTierBugs,
+      ...plantedGroupBugs,
+      ...plantedPositionBugs,
+      ...plantedMirrorBugs,
+      ...plantedCopyBugs,
+      ...plantedBalancingBugs,
+    });
+  } else await simulate(simulations[kind]!);
+  await new Promise((resolve) => process.send?.({ counts, faults }, resolve) ?? resolve(null));
+  // Exit explicitly, because killed brokers may still have pending work that would keep the process alive.
+  process.exit();
+}
 
 async function simulate(run: Simulation): Promise<void> {
   for (const seed of seeds) {

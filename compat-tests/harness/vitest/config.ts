@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { suites } from '../../suites.ts';
+import { suites } from '../../../test/manifest.ts';
 import { folder } from '../install.ts';
 import { pool } from './pool.ts';
 
@@ -11,12 +11,12 @@ export interface Selection {
   readonly names: string[];
   /** `by tier` is the short form for the suites of the gate, and the full form for the others. */
   readonly form: 'short' | 'full' | 'by tier';
-  /** Options for the suites, which override those in `suites.ts`. */
+  /** Options for the suites, which override those in the manifest. */
   readonly args: string[];
 }
 
 /** A scenario of a short form that takes this long has hung. Full forms have only the nightly tier's timeout. */
-const TIMEOUT_MS = { gate: 10 * 60_000, nightly: 30 * 60_000 };
+const TIMEOUT_MS = { gate: 10 * 60_000, release: 30 * 60_000 };
 
 const { names, form, args }: Selection = JSON.parse(process.env.COMPAT_SELECTION!);
 
@@ -32,7 +32,7 @@ function projectOf(name: string): TestProjectInlineConfiguration {
     test: {
       name,
       root: folder(),
-      include: files,
+      include: [...files],
       env: { COMPAT_OPTIONS: JSON.stringify([...(isShort ? short : full).split(' ').filter(Boolean), ...args]) },
       globalSetup: setup === undefined ? [] : [folder(setup)],
       setupFiles: [folder('harness/vitest/setup.ts')],

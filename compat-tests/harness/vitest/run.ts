@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { stop } from '../../../scripts/common/project.mjs';
 import { runVitest, vitest } from '../../../scripts/test/vitest.mjs';
-import { suites } from '../../suites.ts';
+import { suites } from '../../../test/manifest.ts';
 import { folder, npmInstall } from '../install.ts';
 import type { Selection } from './config.ts';
 
