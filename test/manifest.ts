@@ -213,6 +213,14 @@ const clients: Suites = {
     covers: [...REPLICATION, ...WORKERS, 'src/broker/log/admission'],
     files: ['clients/matrix.test.ts'],
   },
+  'client-habits': {
+    does: 'the commit epochs, sequence numbers and names that the simulations attribute to each client',
+    tier: 'release',
+    seconds: 30,
+    needs: ['java', 'python', 'go'],
+    covers: ['src/broker/diagnostics/trace*.ts'],
+    files: ['clients/habits.test.ts'],
+  },
   'forgotten-producers': {
     does: 'the idempotent and transactional producers of every client continue after the broker has forgotten them',
     tier: 'release',

@@ -70,6 +70,13 @@ async def transform(transactional_id, group, source, sink, count, end):
     return len(messages)
 
 
+async def process(group, topic):
+    reader = await consumer(topic, group_id=group)
+    await take(reader, 1)
+    await reader.commit()
+    await reader.stop()
+
+
 loop = asyncio.new_event_loop()
 threading.Thread(target=loop.run_forever, daemon=True).start()
 
@@ -91,6 +98,7 @@ compat.serve(
             "abort": lambda name: producers[name].abort_transaction(),
             "read": read,
             "transform": transform,
+            "process": process,
         }.items()
     }
 )

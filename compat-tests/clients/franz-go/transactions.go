@@ -45,6 +45,7 @@ func transactions(address string) map[string]compat.Command {
 		"abort":     end(kgo.TryAbort),
 		"read":      func(words []string) (string, error) { return readToEnd(address, words[0], words[1]) },
 		"transform": func(words []string) (string, error) { return transform(address, words) },
+		"process":   func(words []string) (string, error) { return "", process(address, words[0], words[1]) },
 	}
 }
 
@@ -100,4 +101,15 @@ func transform(address string, words []string) (string, error) {
 	commit := words[5] == "commit"
 	committed, err := session.End(ctx, kgo.TransactionEndTry(commit))
 	return strconv.Itoa(len(records)), errors.Join(err, compat.Expect(committed == commit, "committed: %t", committed))
+}
+
+func process(address, group, topic string) error {
+	ctx, cancel := background()
+	defer cancel()
+	consumer := client(address, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())
+	defer consumer.Close()
+	if _, err := take(consumer, 1); err != nil {
+		return err
+	}
+	return consumer.CommitUncommittedOffsets(ctx)
 }

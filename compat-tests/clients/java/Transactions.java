@@ -42,6 +42,7 @@ public final class Transactions {
             case "transform" -> {
                 return transform(words[1], words[2], words[3], words[4], Integer.parseInt(words[5]), words[6].equals("commit"));
             }
+            case "process" -> process(words[1], words[2]);
             default -> throw new IllegalArgumentException(words[0]);
         }
         return "";
@@ -75,13 +76,27 @@ public final class Transactions {
         return String.join(" ", values);
     }
 
+    private void process(String group, String topic) {
+        try (KafkaConsumer<byte[], byte[]> consumer = client.consumer(Map.of("group.id", group, "fetch.max.wait.ms", 50))) {
+            consumer.subscribe(List.of(topic));
+            take(consumer);
+            consumer.commitSync();
+        }
+    }
+
+    /** At least one record. */
+    private static ConsumerRecords<byte[], byte[]> take(KafkaConsumer<byte[], byte[]> consumer) {
+        ConsumerRecords<byte[], byte[]> records = consumer.poll(Duration.ofSeconds(1));
+        while (records.isEmpty()) records = consumer.poll(Duration.ofSeconds(1));
+        return records;
+    }
+
     private String transform(String transactionalId, String group, String source, String sink, int count, boolean commits) throws Exception {
         Map<String, Object> settings = Map.of("group.id", group, "isolation.level", "read_committed", "max.poll.records", count, "fetch.max.wait.ms", 50);
         try (KafkaProducer<byte[], byte[]> producer = init(transactionalId);
              KafkaConsumer<byte[], byte[]> consumer = client.consumer(settings)) {
             consumer.subscribe(List.of(source));
-            ConsumerRecords<byte[], byte[]> records = consumer.poll(Duration.ofSeconds(1));
-            while (records.isEmpty()) records = consumer.poll(Duration.ofSeconds(1));
+            ConsumerRecords<byte[], byte[]> records = take(consumer);
             List<String> values = new ArrayList<>();
             for (ConsumerRecord<byte[], byte[]> record : records) values.add(new String(record.value()) + "!");
             Map<TopicPartition, OffsetAndMetadata> offsets = records.partitions().stream()

@@ -1,5 +1,12 @@
 /** kafkajs transactions. Argument: ADDRESS. Reads one command per line; see transactions/scenarios.ts. */
-import kafkajs, { type Batch, type ConsumerConfig, type KafkaMessage, type Producer, type Transaction } from 'kafkajs';
+import kafkajs, {
+  type Batch,
+  type Consumer,
+  type ConsumerConfig,
+  type KafkaMessage,
+  type Producer,
+  type Transaction,
+} from 'kafkajs';
 import { fresh } from '../../harness/random.ts';
 import { type Commands, serve } from '../../harness/service.ts';
 import { registerCodecs } from './codecs.ts';
@@ -58,6 +65,13 @@ const commands: Commands = {
     await producer.disconnect();
     return taken.length;
   },
+  async process(groupId, topic) {
+    await consume({ groupId }, topic, async ({ partition, messages }, consumer) => {
+      if (messages.length === 0) return false;
+      await consumer.commitOffsets([{ topic, partition, offset: String(Number(messages.at(-1)!.offset) + 1) }]);
+      return true;
+    });
+  },
 };
 
 async function producerOf(transactionalId: string): Promise<Producer> {
@@ -73,7 +87,11 @@ function sendTo(transaction: Transaction, topic: string, values: string[]) {
 }
 
 /** Passes a topic's batches to `work` until it returns true. Rejects if `work` throws. */
-async function consume(how: ConsumerConfig, topic: string, work: (batch: Batch) => Promise<boolean>) {
+async function consume(
+  how: ConsumerConfig,
+  topic: string,
+  work: (batch: Batch, consumer: Consumer) => Promise<boolean>,
+) {
   const consumer = kafka.consumer({ maxWaitTimeInMs: 50, ...how });
   await consumer.connect();
   await consumer.subscribe({ topics: [topic], fromBeginning: true });
@@ -83,7 +101,7 @@ async function consume(how: ConsumerConfig, topic: string, work: (batch: Batch) 
         autoCommit: false,
         eachBatch: async ({ batch }) => {
           try {
-            if (await work(batch)) resolve();
+            if (await work(batch, consumer)) resolve();
           } catch (error) {
             reject(error);
           }

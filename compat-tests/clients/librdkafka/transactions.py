@@ -78,6 +78,13 @@ def transform(transactional_id, group, source, sink, count, end):
     return len(messages)
 
 
+def process(group, topic):
+    reader = consumer("committed", **{"group.id": group})
+    reader.subscribe([topic])
+    reader.commit(take(reader, 1)[0], asynchronous=False)
+    reader.close()
+
+
 def finish(producer, end):
     producer.commit_transaction(LIMIT_S) if end == "commit" else producer.abort_transaction(LIMIT_S)
 
@@ -91,5 +98,6 @@ compat.serve(
         "abort": lambda name: finish(producers[name], "abort"),
         "read": read,
         "transform": transform,
+        "process": process,
     }
 )

@@ -35,6 +35,7 @@ func transactions(address string) map[string]compat.Command {
 		"abort":     func(words []string) (string, error) { return "", producers[words[0]].AbortTxn() },
 		"read":      func(words []string) (string, error) { return readToEnd(address, words[0], words[1]) },
 		"transform": func(words []string) (string, error) { return transform(address, words) },
+		"process":   func(words []string) (string, error) { return "", process(address, words[0], words[1]) },
 	}
 }
 
@@ -124,6 +125,58 @@ func transform(address string, words []string) (string, error) {
 		return "", err
 	}
 	defer producer.Close()
+	return asMember(address, group, source, func(session sarama.ConsumerGroupSession, messages <-chan *sarama.ConsumerMessage) (string, error) {
+		taken := []*sarama.ConsumerMessage{<-messages}
+		for quiet := false; !quiet && len(taken) < most; {
+			select {
+			case message := <-messages:
+				taken = append(taken, message)
+			case <-time.After(200 * time.Millisecond):
+				quiet = true
+			}
+		}
+		if err := producer.BeginTxn(); err != nil {
+			return "", err
+		}
+		var values []string
+		for _, message := range taken {
+			values = append(values, string(message.Value)+"!")
+		}
+		if err := sendValues(producer, sink, values); err != nil {
+			return "", err
+		}
+		for _, message := range taken {
+			if err := addPosition(producer, session, group, message); err != nil {
+				return "", err
+			}
+		}
+		end := producer.AbortTxn
+		if words[5] == "commit" {
+			end = producer.CommitTxn
+		}
+		return strconv.Itoa(len(taken)), end()
+	})
+}
+
+// addPosition commits partition 0 with the call of sarama's example, and the others with the member's ID and generation.
+func addPosition(producer sarama.SyncProducer, session sarama.ConsumerGroupSession, group string, message *sarama.ConsumerMessage) error {
+	if message.Partition == 0 {
+		return producer.AddMessageToTxn(message, group, nil)
+	}
+	return producer.AddMessageToTxnWithGroupMetadata(message, sarama.NewConsumerGroupMetadataFromSession(session, group, nil), nil)
+}
+
+func process(address, group, topic string) error {
+	_, err := asMember(address, group, topic, func(session sarama.ConsumerGroupSession, messages <-chan *sarama.ConsumerMessage) (string, error) {
+		session.MarkMessage(<-messages, "")
+		session.Commit()
+		return "", nil
+	})
+	return err
+}
+
+// asMember joins a group, and leaves it when work returns.
+func asMember(address, group, topic string, work func(sarama.ConsumerGroupSession, <-chan *sarama.ConsumerMessage) (string, error)) (string, error) {
 	member, err := sarama.NewConsumerGroup([]string{address}, group, config(func(c *sarama.Config) {
 		c.Consumer.IsolationLevel = sarama.ReadCommitted
 		c.Consumer.Offsets.AutoCommit.Enable = false
@@ -136,42 +189,11 @@ func transform(address string, words []string) (string, error) {
 	defer cancel()
 	handler := transformer{make(chan sarama.ConsumerGroupSession, 1), make(chan *sarama.ConsumerMessage)}
 	ended := make(chan error, 1)
-	go func() { ended <- member.Consume(ctx, []string{source}, handler) }()
-	var metadata *sarama.ConsumerGroupMetadata
+	go func() { ended <- member.Consume(ctx, []string{topic}, handler) }()
 	select {
 	case session := <-handler.session:
-		metadata = sarama.NewConsumerGroupMetadataFromSession(session, group, nil)
+		return work(session, handler.messages)
 	case err := <-ended:
 		return "", err
 	}
-
-	taken := []*sarama.ConsumerMessage{<-handler.messages}
-	for quiet := false; !quiet && len(taken) < most; {
-		select {
-		case message := <-handler.messages:
-			taken = append(taken, message)
-		case <-time.After(200 * time.Millisecond):
-			quiet = true
-		}
-	}
-	if err := producer.BeginTxn(); err != nil {
-		return "", err
-	}
-	var values []string
-	for _, message := range taken {
-		values = append(values, string(message.Value)+"!")
-	}
-	if err := sendValues(producer, sink, values); err != nil {
-		return "", err
-	}
-	for _, message := range taken {
-		if err := producer.AddMessageToTxnWithGroupMetadata(message, metadata, nil); err != nil {
-			return "", err
-		}
-	}
-	end := producer.AbortTxn
-	if words[5] == "commit" {
-		end = producer.CommitTxn
-	}
-	return strconv.Itoa(len(taken)), end()
 }

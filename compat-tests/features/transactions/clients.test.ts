@@ -1,5 +1,5 @@
 /**
- * Runs the scenarios of scenarios.ts with the unmodified transactional producers of six clients.
+ * Runs the scenarios of scenarios.ts with the unmodified transactional producers of eight clients.
  *
  * They commit, abort, fence a zombie and consume-transform-produce. Finally, every client reads what every client has
  * committed. Raw requests are in the `differential` suite, and `kafka-transactions` is in `tools`.

@@ -9,7 +9,8 @@
  * - `read TOPIC committed|uncommitted`: reads both partitions up to the markers `end0` and `end1`, and returns
  *   PARTITION:VALUE …
  * - `transform ID GROUP SOURCE SINK N commit|abort`: consumes up to N records, sends each value with `!` appended and
- *   the group's offsets in one transaction, and returns the record count
+ *   the group's offsets in one transaction, and returns the record count. It commits as the library's own example does
+ * - `process GROUP TOPIC`: consumes at least one record, and commits the position without a transaction
  */
 import assert from 'node:assert/strict';
 import type { Service } from '../../harness/service.ts';
