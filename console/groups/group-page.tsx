@@ -19,6 +19,7 @@ import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { QueuePage } from '../queues/queue-page.tsx';
 import { rateColumns } from './group-columns.tsx';
+import { GroupNotes } from './group-notes.tsx';
 import { GroupState } from './group-state.tsx';
 import { LagTrend } from './lag.tsx';
 import { MembersTable } from './members-table.tsx';
@@ -72,6 +73,7 @@ export function GroupPage({ name }: GroupPageProps) {
       </div>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
       <ApplicationFindings findings={findings} />
+      {group !== undefined && <GroupNotes {...group} />}
       {group !== undefined && group.offsets.length > 0 && (
         <section className="lag-summary" aria-label="Consumer lag">
           <LagTrend {...group} />

@@ -1,3 +1,4 @@
+import { shownState } from '../../src/client/groups/rebalance-text.ts';
 import { useFindings } from '../findings/application-findings.tsx';
 
 interface GroupStateProps {
@@ -7,8 +8,11 @@ interface GroupStateProps {
 
 /** Shows a Kafka group state in lowercase words: `PreparingRebalance` becomes “preparing rebalance”. */
 export function GroupState({ group, state }: GroupStateProps) {
-  const words = state.replace(/\B[A-Z]/g, ' $&').toLowerCase();
+  const findings = useFindings({ group });
+  const words = shownState(state, findings)
+    .replace(/\B[A-Z]/g, ' $&')
+    .toLowerCase();
   // A stable group can still be stuck.
-  const isHealthy = useFindings({ group }).length === 0 && state === 'Stable';
+  const isHealthy = findings.length === 0 && state === 'Stable';
   return <span className={isHealthy ? 'badge good' : 'badge'}>{words}</span>;
 }

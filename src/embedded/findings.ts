@@ -28,6 +28,7 @@ export const FINAL_CODES: ReadonlySet<FindingCode> = new Set([
   'missing-topic',
   'empty-topic',
   'open-transaction',
+  'slow-handler',
   'poison-pill',
   'stalled-consumer',
   'slow-batch',

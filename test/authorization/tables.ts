@@ -14,7 +14,7 @@ export const DENIED_APIS = {
     OffsetDelete ConsumerGroupHeartbeat ConsumerGroupDescribe ShareGroupHeartbeat ShareGroupDescribe ShareFetch
     ShareAcknowledge StreamsGroupHeartbeat StreamsGroupDescribe DescribeShareGroupOffsets AlterShareGroupOffsets
     DeleteShareGroupOffsets StreamsGroupTopologyDescriptionUpdate
-    DescribeLag`,
+    DescribeLag DescribeRebalances`,
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: `
     InitProducerId AddOffsetsToTxn EndTxn TxnOffsetCommit DescribeTransactions`,
   CLUSTER_AUTHORIZATION_FAILED: `

@@ -154,8 +154,8 @@ async function script(address: string): Promise<Results> {
 
   await json('consume', 'orders', '-G', 'billing', '-e');
   responses['group describe'] = JSON.stringify(await json('group', 'describe', 'billing'), (key, value) =>
-    // Only Samsa's coordinators know ages and rates.
-    /^(ageMs|outlook|\w+PerSecond)$/.test(key) ? undefined : value,
+    // Only Samsa's coordinators know ages, rates and rebalances.
+    /^(ageMs|outlook|rebalances|\w+PerSecond)$/.test(key) ? undefined : value,
   );
   responses['group reset'] = await json('group', 'reset', 'billing', '--to', '5');
   responses['group list'] = await json('group', 'list');

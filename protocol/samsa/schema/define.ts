@@ -16,6 +16,7 @@ const API_KEYS = {
   DescribeLag: FIRST_API_KEY + 7,
   DescribeTraffic: FIRST_API_KEY + 8,
   FindNextRecords: FIRST_API_KEY + 9,
+  DescribeRebalances: FIRST_API_KEY + 10,
 } as const;
 
 export function isSamsaApi({ apiKey = -1 }: Pick<Message, 'apiKey'>): boolean {

@@ -5,6 +5,7 @@ import { DESCRIBE_CLIENTS } from './describe-clients.ts';
 import { DESCRIBE_DELAYED_MESSAGES } from './describe-delayed-messages.ts';
 import { DESCRIBE_FINDINGS } from './describe-findings.ts';
 import { DESCRIBE_LAG } from './describe-lag.ts';
+import { DESCRIBE_REBALANCES } from './describe-rebalances.ts';
 import { DESCRIBE_TRAFFIC } from './describe-traffic.ts';
 import { FIND_NEXT_RECORDS } from './find-next-records.ts';
 import { READ_EVIDENCE } from './read-evidence.ts';
@@ -22,4 +23,5 @@ export const samsaApis: readonly Api[] = [
   DESCRIBE_LAG,
   DESCRIBE_TRAFFIC,
   FIND_NEXT_RECORDS,
+  DESCRIBE_REBALANCES,
 ].map(([request, response]) => ({ request, response }));

@@ -3,9 +3,11 @@ import { JOIN_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
 import type { RequestHeader } from '../../../protocol/headers.ts';
 import type { ApplicationFinding, ConnectedClient, TracePage } from '../../../protocol/samsa/diagnostics.ts';
 import { isOrdinary } from '../../../protocol/samsa/finding-codes.ts';
+import type { Rebalances } from '../../../protocol/samsa/rebalances.ts';
 import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-clients.ts';
 import { DESCRIBE_FINDINGS } from '../../../protocol/samsa/schema/describe-findings.ts';
 import { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.ts';
+import { DESCRIBE_REBALANCES } from '../../../protocol/samsa/schema/describe-rebalances.ts';
 import { DESCRIBE_TRAFFIC } from '../../../protocol/samsa/schema/describe-traffic.ts';
 import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
 import { type BrokerTraceFilter, READ_TRACE } from '../../../protocol/samsa/schema/read-trace.ts';
@@ -40,6 +42,7 @@ import { evidenceToWire } from './leader-evidence.ts';
 import { LeaderQueries } from './leader-queries.ts';
 import { ownEvidence } from './led-partitions.ts';
 import type { DiagnosticsPorts } from './ports.ts';
+import { withTimeout } from './rebalance-causes.ts';
 import type { TraceLog } from './trace.ts';
 import { Tracer } from './tracer.ts';
 
@@ -54,9 +57,16 @@ const QUERY_AGE_MS = 1000;
 const METRICS_AGE_MS = 15_000;
 /** Envelopes come from brokers, and reading the diagnostics must not change them. */
 const UNOBSERVED = new Set<Message>(
-  [ENVELOPE, DESCRIBE_FINDINGS, DESCRIBE_CLIENTS, DESCRIBE_LAG, DESCRIBE_TRAFFIC, READ_TRACE, READ_EVIDENCE].map(
-    ([request]) => request,
-  ),
+  [
+    ENVELOPE,
+    DESCRIBE_FINDINGS,
+    DESCRIBE_CLIENTS,
+    DESCRIBE_LAG,
+    DESCRIBE_REBALANCES,
+    DESCRIBE_TRAFFIC,
+    READ_TRACE,
+    READ_EVIDENCE,
+  ].map(([request]) => request),
 );
 /** The in-process clients of the embedded API and of `--init`. */
 const OWN_CLIENT_IDS: ReadonlySet<string> = new Set(['samsa-embedded', 'samsa-init']);
@@ -277,6 +287,10 @@ export class Diagnostics implements RequestObserver {
 
   trace(filter: BrokerTraceFilter): TracePage {
     return this.#tracer.read(filter);
+  }
+
+  explainRebalance(groupId: string, last: Rebalances['last']): Rebalances['last'] {
+    return withTimeout(last, this.#collectors.members.group(groupId)?.members.get(last.memberId ?? ''));
   }
 
   evidence(topics: readonly string[], clientIds: readonly string[]) {

@@ -115,6 +115,8 @@ export interface Timeout {
   readonly kind: 'poll' | 'suspected poll' | 'session';
   readonly timeoutMs: number;
   readonly atMs: number;
+  /** How many memberships of this consumer in a row have ended with a timeout. */
+  readonly times: number;
 }
 
 export interface GroupHistory {

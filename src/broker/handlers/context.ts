@@ -1,6 +1,7 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { BrokerReports } from '../../../protocol/samsa/broker-reports.ts';
 import type { ApplicationFinding, ConnectedClient, TracePage } from '../../../protocol/samsa/diagnostics.ts';
+import type { Rebalances } from '../../../protocol/samsa/rebalances.ts';
 import type { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.ts';
 import type { DESCRIBE_TRAFFIC } from '../../../protocol/samsa/schema/describe-traffic.ts';
 import type { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
@@ -237,6 +238,7 @@ export interface BrokerContext extends ControllerContext {
     recentFindings(): Promise<readonly ApplicationFinding[]>;
     clients(): readonly ConnectedClient[];
     trace(filter: BrokerTraceFilter): TracePage;
+    explainRebalance(groupId: string, last: Rebalances['last']): Rebalances['last'];
     evidence(topics: readonly string[], clientIds: readonly string[]): Encodable<(typeof READ_EVIDENCE)[1]>;
   };
   /** Implemented by `LagMonitor`. */

@@ -60,6 +60,14 @@ export async function groupMetrics({ groups }: ObservedParts): Promise<MetricFam
         rebalances[type],
       ),
     ),
+    counter(
+      'samsa_group_rebalances_total',
+      'Rebalances of a group since this broker became its coordinator',
+      (await groups.rebalanceTotals()).map(({ groupId, total }) => ({
+        labels: { consumergroup: groupId },
+        value: total,
+      })),
+    ),
     gauge(
       'kafka_coordinator_group_offsets',
       'Number of committed group offsets currently stored',

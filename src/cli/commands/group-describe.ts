@@ -7,8 +7,10 @@ import { findGroup, type Lag } from '../../client/groups/groups.ts';
 import { age, FALLING_BEHIND, outlookOf } from '../../client/groups/outlook.ts';
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
 import { progressOf } from '../../client/groups/progress.ts';
+import { rebalanceText, shownState } from '../../client/groups/rebalance-text.ts';
 import { totalLag } from '../../client/groups/total-lag.ts';
 import { applicationFindings } from '../../client/samsa/diagnostics.ts';
+import { rebalancesOf } from '../../client/samsa/rebalances.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { count, perSecond } from '../../common/text/wording.ts';
@@ -54,16 +56,24 @@ async function describe(cluster: Cluster, groupId: string, meter: RateMeter) {
   const all = await applicationFindings(cluster, type === 'share' ? undefined : [group.coordinator]);
   const findings = all.filter((each) => each.groupId === groupId);
 
+  const rebalances = await rebalancesOf(cluster, groupId);
+
   const { lag, ageMs, inPerSecond, outPerSecond } = progress;
   const total = { lag, ageMs, inPerSecond, outPerSecond, outlook: outlookOf(progress) };
-  return { group: groupId, type, state, epoch, assignor, ...total, members, offsets, queue, findings };
+  return { group: groupId, type, state, epoch, assignor, ...total, members, offsets, queue, rebalances, findings };
 }
 
 function print(output: Output, described: Described): void {
   const { group, type, state, epoch, members, offsets, queue, findings } = described;
-  const facts = [type, state, ...(epoch === null ? [] : [`epoch ${epoch}`]), count(members.length, 'member')];
+  const facts = [
+    type,
+    shownState(state, findings),
+    ...(epoch === null ? [] : [`epoch ${epoch}`]),
+    count(members.length, 'member'),
+  ];
   output.line(`${output.style('bold', group)}  ${facts.join('  ')}  lag ${lagText(offsets)}`);
   printProgress(output, described);
+  if (described.rebalances !== null) output.line(rebalanceText(described.rebalances));
 
   if (offsets.length === 0) output.line('  no offsets');
   else if (queue !== undefined) printQueue(output, queue);

@@ -28,7 +28,9 @@ test("ApiVersions lists them only for Samsa's own clients", async () => {
     return apiKeys.map(({ apiKey }) => apiKey).filter((apiKey) => apiKey > 1000);
   };
   expect(await listedFor('apache-kafka-java')).toEqual([]);
-  expect(await listedFor('samsa')).toEqual([29000, 29001, 29002, 29003, 29004, 29005, 29006, 29007, 29008, 29009]);
+  expect(await listedFor('samsa')).toEqual([
+    29000, 29001, 29002, 29003, 29004, 29005, 29006, 29007, 29008, 29009, 29010,
+  ]);
 });
 
 // DescribeFindings refuses nobody. `diagnostics.test.ts` checks that it hides what the user may not describe.

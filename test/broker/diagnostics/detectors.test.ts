@@ -146,7 +146,7 @@ const withoutGroup = ({ log }: Changes): Changes => {
   return { groups: [], troubled: [{ ...ORDERS, ...view, reads: [], ...log }] };
 };
 const timeout = (seconds: number, kind: E.Timeout['kind'] = 'poll', client = billing): E.Timeout => {
-  return { client, kind, timeoutMs: 6000, atMs: ago(seconds) };
+  return { client, kind, timeoutMs: 6000, atMs: ago(seconds), times: 1 };
 };
 const visits = (stepSeconds: number, stayer = membership(), isStatic = false) => ({
   memberships: [
@@ -307,6 +307,31 @@ const MISTAKES: [string, Changes, string][] = [
     'note open-transaction',
   ],
   ['a member that may have unsubscribed', { history: { timeout: timeout(1, 'suspected poll') } }, 'note slow-handler'],
+  [
+    'a member that leaves after its poll interval for the second time',
+    { history: { timeout: { ...timeout(1, 'suspected poll'), times: 2 } } },
+    'note slow-handler',
+  ],
+  [
+    'a member that keeps leaving after its poll interval',
+    { history: { timeout: { ...timeout(1, 'suspected poll'), times: 3 } } },
+    'warning slow-handler',
+  ],
+  [
+    'a rebalance loop that a note explains',
+    { history: { timeout: timeout(1, 'suspected poll'), ...visits(3) } },
+    'warning slow-handler',
+  ],
+  [
+    'a rebalance loop that retries explain',
+    { history: visits(3), committed: 2, log: retrying(4) },
+    'warning poison-pill',
+  ],
+  [
+    'a note that a note explains',
+    { history: { timeout: timeout(1, 'session') }, committed: 2, log: retrying(4) },
+    'note slow-handler',
+  ],
   ['missed heartbeats of a background thread', { history: { timeout: timeout(1, 'session') } }, 'note slow-handler'],
   [
     'missed heartbeats of kafkajs',

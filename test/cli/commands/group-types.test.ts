@@ -41,7 +41,8 @@ test("samsa group shows a streams group's tasks and their input partitions", asy
   await client.request(api.streamsGroupHeartbeat, 1, join);
   const lines = await group('describe', 'g');
   expect(lines[0]).toMatch(/^g streams Stable epoch \d 1 member/);
-  expect(lines[2]).toBe('orders 0 - 0 0 a /127.0.0.1');
+  expect(lines[1]).toMatch(/^last rebalance .* ago, because \S+ joined$/);
+  expect(lines[3]).toBe('orders 0 - 0 0 a /127.0.0.1');
   expect(lines.slice(-3, -1)).toEqual([
     'MEMBER CLIENT EPOCH PARTITIONS ACTIVE',
     expect.stringMatching(/^a \S+ \d orders 0-3 0_0,0_1,0_2,0_3$/),

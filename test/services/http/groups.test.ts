@@ -90,7 +90,15 @@ describe('GET /groups', () => {
     const group = { group: 'shares', type: 'share', state: 'Stable', ...UNKNOWN };
     expect((await call('GET', '/groups')).body.groups).toEqual([{ ...group, members: null }]);
     const described = (await call('GET', '/groups/shares')).body;
-    expect(described).toEqual({ ...group, epoch: null, assignor: '', coordinator: 1, members: [], offsets: [] });
+    expect(described).toEqual({
+      ...group,
+      rebalances: null,
+      epoch: null,
+      assignor: '',
+      coordinator: 1,
+      members: [],
+      offsets: [],
+    });
   });
 });
 
@@ -106,6 +114,12 @@ describe('GET /groups/{group}', () => {
     const partitions = [0, 1].map((partition) => ({ topic: 't', partition }));
     const unread = { topic: 't', offset: null, member, ...RATES };
     expect(body).toEqual({
+      rebalances: {
+        total: 1,
+        recent: 1,
+        recentMs: expect.any(Number),
+        last: { ageMs: expect.any(Number), cause: 'joined', isReturn: false, memberId: member, clientId },
+      },
       group: 'a/b',
       type: 'consumer',
       state: 'Stable',

@@ -13,5 +13,6 @@ export function deleteGroup(state: GroupState, groupId: string): GroupWrite<void
   const offsets = [...state.offsets.partitionsOf(groupId)];
   const records = offsets.map(([topic, partition]): GroupRecord => offsetTombstone(groupId, topic, partition));
   state.counts.deletedOffsets += records.length;
+  state.rebalances.forget(groupId);
   return { records: [...records, ...group.tombstones()], response: undefined, isDivisible: true };
 }

@@ -1,4 +1,5 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { Rebalances } from '../../../../protocol/samsa/rebalances.ts';
 import type { TopicIdPartition, TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import { GROUP_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
@@ -48,6 +49,7 @@ import { deleteOffsets, deleteOffsetsOfTopics } from './offsets/delete-offsets.t
 import { fetchOffsets } from './offsets/fetch-offsets.ts';
 import { renewPolledOffsets } from './offsets/renew-offsets.ts';
 import { rewindOffsets, rewound } from './offsets/rewind-offsets.ts';
+import { RebalanceHistory } from './rebalance-history.ts';
 import type {
   CommitRequest,
   FetchedOffset,
@@ -124,7 +126,9 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
   protected buildShard(ports: ShardPorts<GroupRecord>): GroupShard {
     const { clock, expiryClock = clock, config, random, grace } = this.#options;
     const { counts, usage } = this;
-    return new GroupShard({ ...ports, config, random, pace: this.#pace, grace, expiryClock, counts, usage });
+    const rebalances = new RebalanceHistory(clock);
+    const pace = this.#pace;
+    return new GroupShard({ ...ports, config, random, pace, grace, expiryClock, counts, usage, rebalances });
   }
 
   readonly usage: GroupState['usage'] = (kind) => {
@@ -346,6 +350,15 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
   /** Resolves with undefined if the group does not exist. */
   positions(groupId: string): Promise<GroupPositions | undefined> {
     return this.#read(groupId, (state, at) => groupPositions(state, groupId, at, this.#options.lostOffsets));
+  }
+
+  rebalances(groupId: string): Promise<Rebalances | null> {
+    return this.#read(groupId, (state) => state.rebalances.describe(groupId));
+  }
+
+  /** The number of rebalances of each group that has had any. */
+  async rebalanceTotals(): Promise<ReturnType<RebalanceHistory['totals']>> {
+    return (await fulfilled(this.runtime.peekAll(({ state }) => state.rebalances.totals()))).flat();
   }
 
   async describe(groupId: string): Promise<DescribedGroup> {

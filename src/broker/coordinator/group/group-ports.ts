@@ -6,6 +6,7 @@ import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { ShardTimers } from '../runtime/shard-timers.ts';
 import type { GroupCoordinatorConfig } from './config.ts';
 import type { GroupRecord } from './group-records.ts';
+import type { RebalanceHistory } from './rebalance-history.ts';
 
 /** What the groups of one __consumer_offsets partition get from the coordinator and its runtime. */
 export class GroupPorts {
@@ -16,6 +17,7 @@ export class GroupPorts {
   readonly config: GroupCoordinatorConfig;
   readonly random: Random;
   readonly grace: MemberGrace | undefined;
+  readonly rebalances: RebalanceHistory;
 
   constructor(ports: GroupPorts) {
     this.timers = ports.timers;
@@ -25,5 +27,6 @@ export class GroupPorts {
     this.config = ports.config;
     this.random = ports.random;
     this.grace = ports.grace;
+    this.rebalances = ports.rebalances;
   }
 }

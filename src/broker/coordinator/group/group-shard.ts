@@ -191,7 +191,9 @@ function expireGroups(state: GroupState): GroupWrite<void> {
     const group = state.group(groupId)!;
     const isAllExpired = expireOffsets(state, groupId, group, records);
     const isIdle = group.isEmpty() && !group.staysWithoutOffsets() && !state.offsets.hasOpenTransaction(groupId);
-    if (isAllExpired && isIdle) records.push(...group.tombstones());
+    if (!isAllExpired || !isIdle) continue;
+    records.push(...group.tombstones());
+    state.rebalances.forget(groupId);
   }
   if (records.length > 0) state.logger.info({ tombstones: records.length }, 'deleted expired offsets and groups');
   return { records, response: undefined, isDivisible: true };

@@ -12,7 +12,7 @@ import { readSubscription } from '../../../client/groups/consumer-protocol.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import { javaStringHash } from '../../../common/collections/java-hash.ts';
 import type { ExchangeOf, ObservedRequest } from '../../dispatch/observation.ts';
-import type { GroupHistory, Membership, Start } from '../evidence.ts';
+import type { GroupHistory, Membership, Start, Timeout } from '../evidence.ts';
 import { type Family, isSameClient, recognizeKafkajs, type Sender } from '../libraries.ts';
 import type { Link } from './clients.ts';
 import { MAX_NAME_CHARS, recent } from './recent.ts';
@@ -46,6 +46,10 @@ export interface Member extends Membership {
   silenceMs: number;
   /** Whether it left one poll interval after its last progress. If the client keeps running, that suggests a poll timeout. */
   isPollSuspect: boolean;
+  /** The timeout that has ended this membership. */
+  timeout: Timeout | null;
+  /** The timeout that ended the previous membership on its connection. */
+  previousTimeout: Timeout | null;
   /** Some of the partitions that it was last assigned. */
   started: readonly TopicPartition[];
   /** Hashes of its last three subscriptions, newest first. */
@@ -166,6 +170,7 @@ export class MemberCollector {
     if (previous !== undefined && previous !== member) {
       this.#wasRemoved(previous, nowMs, false);
       this.#end(previous, 'replaced', nowMs);
+      member.previousTimeout = previous.timeout;
     }
 
     member.link = link;
@@ -207,7 +212,7 @@ export class MemberCollector {
     if (pollIntervalMs === null) return;
 
     if (reason?.includes(POLL_TIMEOUT_REASON)) {
-      member.group.timeout = { client, kind: 'poll', timeoutMs: pollIntervalMs, atMs: nowMs };
+      timedOut(member, 'poll', pollIntervalMs, nowMs);
       return;
     }
 
@@ -223,13 +228,12 @@ export class MemberCollector {
    * @param isCommitting whether it is committing, and so was still processing records
    */
   #wasRemoved(member: Member, atMs: number, isCommitting: boolean): void {
-    const { group, client, sessionTimeoutMs } = member;
+    const { sessionTimeoutMs } = member;
     const hasSessionExpired = sessionTimeoutMs !== null && member.silenceMs >= sessionTimeoutMs;
     if (member.isPollSuspect) {
-      const kind = isCommitting ? 'poll' : 'suspected poll';
-      group.timeout = { client, kind, timeoutMs: member.pollIntervalMs!, atMs };
+      timedOut(member, isCommitting ? 'poll' : 'suspected poll', member.pollIntervalMs!, atMs);
     } else if (member.end === null && hasSessionExpired) {
-      group.timeout = { client, kind: 'session', timeoutMs: sessionTimeoutMs, atMs };
+      timedOut(member, 'session', sessionTimeoutMs, atMs);
     }
     member.isPollSuspect = false;
   }
@@ -307,6 +311,12 @@ export class MemberCollector {
   }
 }
 
+function timedOut(member: Member, kind: Timeout['kind'], timeoutMs: number, atMs: number): void {
+  const times = (member.previousTimeout?.times ?? 0) + 1;
+  member.timeout = { client: member.client, kind, timeoutMs, atMs, times };
+  member.group.timeout = member.timeout;
+}
+
 function subscribed(member: Member, topics: readonly string[], atMs: number): void {
   const hash = topics.reduce((sum, topic) => sum ^ javaStringHash(topic), topics.length);
   const [current, previous, oldest] = member.subscriptions;
@@ -351,6 +361,8 @@ function newMember(group: TrackedGroup, memberId: string, link: Link, nowMs: num
     progressMs: nowMs,
     hasCommitted: false,
     isPollSuspect: false,
+    timeout: null,
+    previousTimeout: null,
     started: [],
     subscriptions: [],
   };

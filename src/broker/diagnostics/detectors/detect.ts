@@ -79,7 +79,22 @@ const MAX_PER_DETECTOR = 50;
 
 export function detect(evidence: Evidence): Detection[] {
   const all = DETECTORS.flatMap((detector) => mergeFindings(detector(evidence)).slice(0, MAX_PER_DETECTOR));
-  const isExplained = ({ code, groupId }: Detection): boolean =>
-    all.some((other) => other.groupId === groupId && CAUSES[code]?.includes(other.code));
-  return mergeFindings(all.filter((finding) => !isExplained(finding)));
+  return mergeFindings(withoutSymptoms(all));
+}
+
+/** Leaves out each finding that another explains. A warning is never replaced by notes: one of its causes becomes a warning. */
+function withoutSymptoms(all: readonly Detection[]): Detection[] {
+  const causeOf = ({ code, groupId }: Detection): Detection | undefined => {
+    const causes = all.filter((other) => other.groupId === groupId && CAUSES[code]?.includes(other.code));
+    return causes.find(({ status }) => status === 'warning') ?? causes[0];
+  };
+  const rootOf = (finding: Detection): Detection => {
+    const cause = causeOf(finding);
+    return cause === undefined ? finding : rootOf(cause);
+  };
+
+  const warnings = new Set(all.filter(({ status }) => status === 'warning').map(rootOf));
+  return all
+    .filter((finding) => causeOf(finding) === undefined)
+    .map((finding) => (warnings.has(finding) ? { ...finding, status: 'warning' } : finding));
 }

@@ -5,6 +5,7 @@ export * from './describe-clients.ts';
 export * from './describe-delayed-messages.ts';
 export * from './describe-findings.ts';
 export * from './describe-lag.ts';
+export * from './describe-rebalances.ts';
 export * from './describe-traffic.ts';
 export * from './find-next-records.ts';
 export * from './read-evidence.ts';

@@ -1,3 +1,4 @@
+import { REBALANCE_CAUSES } from '../../../../protocol/samsa/rebalances.ts';
 import { confirmation, withPlan } from './plans.ts';
 import { queueSummary } from './queues.ts';
 import { closedObject, listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
@@ -91,6 +92,23 @@ const position = objectOf(
   },
 );
 
+const rebalances = {
+  ...objectOf({
+    total: { type: 'integer', description: 'Rebalances since the coordinator took the group over' },
+    recent: { type: 'integer', description: 'Rebalances within the last `recentMs`' },
+    recentMs: { type: 'integer', description: 'At most ten minutes' },
+    last: objectOf({
+      ageMs: { type: 'integer', description: 'How long ago it began' },
+      cause: { type: 'string', enum: REBALANCE_CAUSES },
+      isReturn: { type: 'boolean', description: 'Whether the member joined again after `cause` had removed it' },
+      memberId: { type: ['string', 'null'], description: 'The member that caused it' },
+      clientId: { type: ['string', 'null'] },
+    }),
+  }),
+  type: ['object', 'null'],
+  description: 'Null if the coordinator has seen no rebalance, and for share groups',
+} as const;
+
 const details = {
   ...summary,
   ...progress,
@@ -122,6 +140,7 @@ const details = {
     },
   }),
   offsets: { type: 'array', items: position },
+  rebalances,
 } as const;
 
 const history = {

@@ -10,6 +10,7 @@ import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
 import { listGroupsForDisplay } from '../../../client/groups/groups.ts';
 import { LAG_ONLY, type Progress } from '../../../client/groups/outlook.ts';
 import { progressOf } from '../../../client/groups/progress.ts';
+import { rebalancesOf } from '../../../client/samsa/rebalances.ts';
 import { declaredQueues } from '../../../client/share/queue-settings.ts';
 import { findGroupUnlessDeclared, summarizeQueues } from '../../../client/share/queue-state.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
@@ -113,6 +114,7 @@ function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
           members: [],
           ...figuresOf({ lag: null, ...LAG_ONLY }),
           offsets: [],
+          rebalances: null,
         };
       }
 
@@ -139,6 +141,7 @@ function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
           ...rates,
           ...(timeLag && { timeLagMs: ageMs }),
         })),
+        rebalances: await rebalancesOf(cluster, group),
         ...(withHistory && { history: history.map((sample) => ({ timeMs: sample.timeMs, ...figuresOf(sample) })) }),
       };
     },

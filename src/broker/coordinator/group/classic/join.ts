@@ -12,10 +12,12 @@ import {
   completeJoinIfAllJoined,
   generationFor,
   joinedResult,
+  prepareRebalance,
   rebalanceOrCompleteJoin,
   restartSession,
   startPendingSession,
 } from './rebalance.ts';
+import { triggerOfRejoin } from './rejoin-trigger.ts';
 import { needsNewAssignment, respondAfterWrite, withStoredId } from './static-members.ts';
 
 /** The member ID sent by a client that has not been assigned one yet. */
@@ -78,7 +80,12 @@ function joinWithOtherProtocols(groups: ClassicGroups, group: ClassicGroup, join
   const ownId = groupInstanceId === null ? memberId : group.staticMemberId(groupInstanceId);
   if (fits(members.filter((member) => member.memberId !== ownId))) return admit(groups, group, join);
   reject(join, 'COORDINATOR_LOAD_IN_PROGRESS', memberId);
-  return rebalanceOrCompleteJoin(groups, group, 'the protocols of the restored members are unknown');
+  return rebalanceOrCompleteJoin(
+    groups,
+    group,
+    { cause: 'coordinator' },
+    'the protocols of the restored members are unknown',
+  );
 }
 
 /**
@@ -133,7 +140,12 @@ function addMember(groups: ClassicGroups, group: ClassicGroup, join: Join, membe
   if (group.isIn('PREPARING_REBALANCE') && group.previousState === 'EMPTY') group.newMemberAdded = true;
   group.add(member);
   restartSession(groups, group, member, NEW_MEMBER_TIMEOUT_MS);
-  return rebalanceOrCompleteJoin(groups, group, `${memberId} joined; client reason: ${join.reason}`);
+  return rebalanceOrCompleteJoin(
+    groups,
+    group,
+    { cause: 'joined', member },
+    `${memberId} joined; client reason: ${join.reason}`,
+  );
 }
 
 // Joining with an existing member ID
@@ -172,8 +184,14 @@ function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): Gr
 }
 
 function rejoin(groups: ClassicGroups, group: ClassicGroup, member: ClassicMember, join: Join): GroupDecision {
+  if (!group.canRebalance) {
+    group.update(member, join);
+    return completeJoinIfAllJoined(groups, group);
+  }
+
+  const trigger = triggerOfRejoin(groups.image(), group, member, join);
   group.update(member, join);
-  return rebalanceOrCompleteJoin(groups, group, `${member.memberId} rejoined; client reason: ${join.reason}`);
+  return prepareRebalance(groups, group, trigger, `${member.memberId} rejoined; client reason: ${join.reason}`);
 }
 
 function respondWithGeneration(group: ClassicGroup, join: Join): GroupDecision {
@@ -219,7 +237,12 @@ function joinAsKnownInstance(
   // A rebalance that is completing starts again, because the leader may be assigning partitions to the old member ID.
   return withStoredId(groups, join, newMemberId, (held) => {
     enter(held);
-    return rebalanceOrCompleteJoin(groups, group, `instance ${old.groupInstanceId} rejoined as ${newMemberId}`);
+    return rebalanceOrCompleteJoin(
+      groups,
+      group,
+      { cause: 'rejoined', member },
+      `instance ${old.groupInstanceId} rejoined as ${newMemberId}`,
+    );
   });
 }
 

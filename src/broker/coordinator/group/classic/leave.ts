@@ -3,6 +3,7 @@ import { NOTHING } from '../../runtime/decision.ts';
 import type { LeavingMember } from '../requests.ts';
 import { type ClassicGroups, type GroupDecision, sessionTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
+import type { ClassicMember } from './member.ts';
 import { completeJoinIfAllJoined, prepareRebalance, removeMember } from './rebalance.ts';
 
 /** Handles a LeaveGroup request. Returns an error code (or NONE) for each leaving member. */
@@ -13,9 +14,10 @@ export function leaveGroup(
 ): GroupDecision<ErrorName[]> {
   const group = groups.get(groupId);
   if (group === undefined) return { records: [], response: leavers.map(() => 'UNKNOWN_MEMBER_ID') };
+  const members = leavers.map((leaver) => group.member(memberIdOf(group, leaver)));
   const response = leavers.map((leaver) => leave(groups, group, leaver));
-  const left = response.filter((error) => error === 'NONE').length;
-  return { ...(left === 0 ? NOTHING : afterLeaving(groups, group, left)), response };
+  const left = members.filter((_, at) => response[at] === 'NONE');
+  return { ...(left.length === 0 ? NOTHING : afterLeaving(groups, group, left)), response };
 }
 
 function leave(groups: ClassicGroups, group: ClassicGroup, leaver: LeavingMember): ErrorName {
@@ -45,7 +47,12 @@ function memberIdOf(group: ClassicGroup, { memberId, groupInstanceId }: LeavingM
   return group.staticMemberId(groupInstanceId) ?? memberId;
 }
 
-function afterLeaving(groups: ClassicGroups, group: ClassicGroup, count: number): GroupDecision {
-  if (group.isIn('STABLE', 'COMPLETING_REBALANCE')) return prepareRebalance(groups, group, `${count} members left`);
-  return completeJoinIfAllJoined(groups, group);
+/** @param left has undefined for a member that had only been given its ID */
+function afterLeaving(
+  groups: ClassicGroups,
+  group: ClassicGroup,
+  left: readonly (ClassicMember | undefined)[],
+): GroupDecision {
+  if (!group.isIn('STABLE', 'COMPLETING_REBALANCE')) return completeJoinIfAllJoined(groups, group);
+  return prepareRebalance(groups, group, { cause: 'left', member: left[0] }, `${left.length} members left`);
 }

@@ -3,6 +3,7 @@
 import assert from 'node:assert';
 import type { ErrorName } from '../../../../../protocol/errors.ts';
 import { NOTHING } from '../../runtime/decision.ts';
+import type { Trigger } from '../rebalance-history.ts';
 import type { Generation, JoinResult } from '../requests.ts';
 import { type ClassicGroups, type GroupDecision, joinTimer, sessionTimer, syncTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
@@ -21,9 +22,9 @@ export function resume(groups: ClassicGroups, group: ClassicGroup): void {
   // Starting a rebalance produces no records to write, because no member has rejoined yet.
   if (group.leaderId === null && members.length > 0) {
     group.leaderId = members[0]!.memberId;
-    prepareRebalance(groups, group, 'the group was downgraded from consumer to classic');
+    prepareRebalance(groups, group, { cause: 'coordinator' }, 'the group was downgraded from consumer to classic');
   } else if (group.size > groups.config.groupMaxSize) {
-    prepareRebalance(groups, group, `${group.size} members exceed group.max.size`);
+    prepareRebalance(groups, group, { cause: 'config-changed' }, `${group.size} members exceed group.max.size`);
   }
 }
 
@@ -61,7 +62,12 @@ function expireSession(groups: ClassicGroups, groupId: string, memberId: string)
   groups.logger.info({ groupId, memberId }, 'removing member from group: session timeout expired');
   removeMember(groups, group, member);
   if (group.isIn('STABLE', 'COMPLETING_REBALANCE')) {
-    return rebalanceOrCompleteJoin(groups, group, `the session of ${memberId} expired`);
+    return rebalanceOrCompleteJoin(
+      groups,
+      group,
+      { cause: 'session-expired', member },
+      `the session of ${memberId} expired`,
+    );
   }
   return group.isIn('PREPARING_REBALANCE') && group.hasAllJoined ? completeJoin(groups, group) : NOTHING;
 }
@@ -82,11 +88,21 @@ export function removeMember(groups: ClassicGroups, group: ClassicGroup, member:
 
 // Preparing a rebalance
 
-export function rebalanceOrCompleteJoin(groups: ClassicGroups, group: ClassicGroup, reason: string): GroupDecision {
-  return group.canRebalance ? prepareRebalance(groups, group, reason) : completeJoinIfAllJoined(groups, group);
+export function rebalanceOrCompleteJoin(
+  groups: ClassicGroups,
+  group: ClassicGroup,
+  trigger: Trigger,
+  reason: string,
+): GroupDecision {
+  return group.canRebalance ? prepareRebalance(groups, group, trigger, reason) : completeJoinIfAllJoined(groups, group);
 }
 
-export function prepareRebalance(groups: ClassicGroups, group: ClassicGroup, reason: string): GroupDecision {
+export function prepareRebalance(
+  groups: ClassicGroups,
+  group: ClassicGroup,
+  trigger: Trigger,
+  reason: string,
+): GroupDecision {
   const { groupId } = group;
   if (group.isIn('COMPLETING_REBALANCE')) failSyncs(groups, group, 'REBALANCE_IN_PROGRESS');
   group.pendingSync.clear();
@@ -95,6 +111,7 @@ export function prepareRebalance(groups: ClassicGroups, group: ClassicGroup, rea
   const isFirst = group.isIn('EMPTY');
   group.transition('PREPARING_REBALANCE', groups.clock.now());
   groups.logger.info({ groupId, generationId: group.generationId, reason }, 'preparing to rebalance group');
+  groups.rebalances.add(groupId, trigger);
   if (isFirst) {
     const { groupInitialRebalanceDelayMs: delayMs } = groups.config;
     scheduleFirstJoin(groups, group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0));
@@ -237,11 +254,12 @@ function expireSync(groups: ClassicGroups, groupId: string, generationId: number
   if (group === undefined || group.generationId !== generationId) return NOTHING;
   if (!group.isIn('COMPLETING_REBALANCE', 'STABLE') || group.pendingSync.size === 0) return NOTHING;
   const memberIds = [...group.pendingSync];
+  const trigger: Trigger = { cause: 'rebalance-timeout', member: group.member(memberIds[0]!) };
   for (const memberId of memberIds) {
     const member = group.member(memberId);
     if (member !== undefined) removeMember(groups, group, member);
   }
-  return prepareRebalance(groups, group, `no SyncGroup received from ${memberIds.join(', ')}`);
+  return prepareRebalance(groups, group, trigger, `no SyncGroup received from ${memberIds.join(', ')}`);
 }
 
 // Sync phase

@@ -12,7 +12,7 @@ import type { ClassicMember, Join } from './member.ts';
 import { STANDARD_ASSIGNORS } from './protocols.ts';
 
 /** Larger subscriptions are not compared, because they would be decoded on the event loop. */
-const MAX_COMPARED_BYTES = 1024 * 1024;
+export const MAX_COMPARED_BYTES = 1024 * 1024;
 
 /**
  * Whether partitions would stay without an owner if `member` simply took over the assignment of `old`: it subscribes to
@@ -53,7 +53,7 @@ export function needsNewAssignment(
  * takes the current counts for those of the assignment.
  * @throws DecodeError
  */
-function isOutdated({ topicsByName }: MetadataImage, group: ClassicGroup): boolean {
+export function isOutdated({ topicsByName }: MetadataImage, group: ClassicGroup): boolean {
   const { subscribedTopics, protocolName } = group;
   if (subscribedTopics === null || !STANDARD_ASSIGNORS.has(protocolName)) return false;
 
@@ -69,7 +69,7 @@ function isOutdated({ topicsByName }: MetadataImage, group: ClassicGroup): boole
   );
 }
 
-function* namesOf(topics: NamedPartitions): Generator<string> {
+export function* namesOf(topics: NamedPartitions): Generator<string> {
   for (const { topic, partitions } of topics) {
     for (const partition of partitions) yield partitionName({ topic, partition });
   }

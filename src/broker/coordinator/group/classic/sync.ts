@@ -96,7 +96,7 @@ function fail(groups: ClassicGroups, group: ClassicGroup, error: KafkaError): vo
   failSyncs(groups, group, name);
   // The result of this call can be ignored. Starting the rebalance produces no records to write, because no member has
   // rejoined yet.
-  prepareRebalance(groups, group, `the assignment could not be written: ${name}`);
+  prepareRebalance(groups, group, { cause: 'coordinator' }, `the assignment could not be written: ${name}`);
 }
 
 function assignedResult(group: ClassicGroup, { assignment }: ClassicMember): SyncResult {

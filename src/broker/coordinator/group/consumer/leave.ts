@@ -1,9 +1,12 @@
 /** Removes members from a consumer group when they leave or time out. */
+
 import { LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
+import type { RebalanceCause } from '../../../../../protocol/samsa/rebalances.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { knownMember, staticLeaveRecord, staticMember } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
+import { triggeredBy } from '../modern/triggers.ts';
 import type { LeavingMember } from '../requests.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
 import { assignmentRecord, epochRecord, memberTombstones, patternRecord } from './consumer-records.ts';
@@ -19,7 +22,7 @@ export function leaveGroup(state: GroupState, request: Heartbeat): GroupWrite<He
   const records =
     memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH
       ? [staticLeaveRecord(group, member)]
-      : removeMembers(state, group, [member]);
+      : removeMembers(state, group, [member], 'left');
   return { records, response: { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null } };
 }
 
@@ -41,7 +44,7 @@ export function removeLeavers(
       return toKafkaError(failure).error;
     }
   });
-  return { records: found.size === 0 ? [] : removeMembers(state, group, [...found]), response };
+  return { records: found.size === 0 ? [] : removeMembers(state, group, [...found], 'left'), response };
 }
 
 /** Returns the member that is leaving. An admin client may identify a static member by its instance ID alone. */
@@ -59,6 +62,7 @@ export function removeMembers(
   state: GroupState,
   group: ConsumerGroup,
   members: readonly ConsumerMember[],
+  cause: RebalanceCause,
 ): ModernRecord[] {
   const { groupId } = group;
   const left = new Map(group.members.entries());
@@ -74,6 +78,7 @@ export function removeMembers(
   const { epoch } = group.epochs();
   const metadataHash = metadataHashOf(state, group.patterns, left.values());
   records.push(epochRecord(groupId, { epoch: epoch + 1, metadataHash }));
+  state.rebalances.add(groupId, triggeredBy(members[0]!, cause));
   const isClassic = [...left.values()].every(({ subscription }) => subscription.classicMemberMetadata !== null);
   if (left.size > 0 && isClassic) downgradeSoon(state, groupId);
   // If the group is now empty, reset the time of its last assignment, so that the next member to join gets an

@@ -2,6 +2,7 @@
  * Processes a member's subscription and owned partitions: bumps the group epoch, updates the target assignment, and
  * reconciles the member. Follows the order and rules of Kafka's `GroupMetadataManager.consumerGroupHeartbeat`.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { GroupState } from '../group-state.ts';
 import {
@@ -13,6 +14,8 @@ import {
 import type { Sender } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { type NextGroup, nextMembers, type Target, updatedTarget } from '../modern/targets.ts';
+import { triggeredBy } from '../modern/triggers.ts';
+import type { Trigger } from '../rebalance-history.ts';
 import { type ConsumerGroup, type ConsumerMember, NEW_SUBSCRIPTION } from './consumer-group.ts';
 import {
   currentRecord,
@@ -53,8 +56,22 @@ export function progress(
   const hasNewNames = !isDeepStrictEqual(before.subscription.subscribedTopicNames, subscription.subscribedTopicNames);
   const hasNewPattern = (before.subscription.subscribedTopicRegex ?? '') !== (subscription.subscribedTopicRegex ?? '');
   const epoch = updatedEpoch(state, next, before, hasNewNames || isUpgrade, records);
+  if (epoch > group.epochs().epoch) {
+    state.rebalances.add(groupId, triggerOf(before, next.member, hasNewNames || hasNewPattern));
+  }
   const target = updatedTarget(state, next, epoch, consumerAssigning(state, next), records);
   return { epoch, current: updatedAssignment(state, next, target, hasNewNames || hasNewPattern, reported, records) };
+}
+
+/** Why a member's heartbeat has bumped the group epoch. */
+function triggerOf({ subscription: was }: ConsumerMember, member: ConsumerMember, hasNewTopics: boolean): Trigger {
+  if (was === NEW_SUBSCRIPTION) return triggeredBy(member, 'joined');
+  if (hasNewTopics) return triggeredBy(member, 'subscription-changed');
+
+  const is = member.subscription;
+  const hasNewProtocol = (was.classicMemberMetadata === null) !== (is.classicMemberMetadata === null);
+  if (hasNewProtocol || was.serverAssignor !== is.serverAssignor) return triggeredBy(member, 'rejoined');
+  return { cause: 'topics-changed' };
 }
 
 /** Bumps the group epoch if a change to the member or the topics requires a new assignment. */

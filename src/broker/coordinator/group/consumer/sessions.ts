@@ -25,7 +25,12 @@ export function startStep(
   const key = timerKey(step, groupId, memberId);
   if (state.timers.has(key)) return;
   const reason = `it did not send ${step} in time`;
-  consumerSessions.removeAfter(state, key, rebalanceTimeoutMs, { groupId, memberId, reason });
+  consumerSessions.removeAfter(state, key, rebalanceTimeoutMs, {
+    groupId,
+    memberId,
+    reason,
+    cause: 'rebalance-timeout',
+  });
 }
 
 export function endSteps(

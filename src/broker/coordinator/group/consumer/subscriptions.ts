@@ -9,6 +9,8 @@ import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { GroupState } from '../group-state.ts';
 import { idsOfTopics } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
+import { triggeredBy } from '../modern/triggers.ts';
+import type { Trigger } from '../rebalance-history.ts';
 import {
   type ConsumerGroup,
   type ConsumerMember,
@@ -146,6 +148,16 @@ function resolvedRecords(state: GroupState, groupId: string, found: Map<string, 
   }
   const next = { get: (pattern: string) => found.get(pattern) ?? group.patterns.get(pattern) };
   const metadataHash = metadataHashOf(state, next, group.members.values());
-  if (hasChanged || metadataHash !== oldHash) records.push(epochRecord(groupId, { epoch: epoch + 1, metadataHash }));
+  if (hasChanged || metadataHash !== oldHash) {
+    records.push(epochRecord(groupId, { epoch: epoch + 1, metadataHash }));
+    state.rebalances.add(groupId, triggerOfPatterns(group, found.keys()));
+  }
   return records;
+}
+
+/** A pattern that has never been resolved comes from a member that has just subscribed to it. */
+function triggerOfPatterns(group: ConsumerGroup, resolved: Iterable<string>): Trigger {
+  const added = new Set<string | null>([...resolved].filter((pattern) => !group.patterns.has(pattern)));
+  const member = [...group.members.values()].find(({ subscription }) => added.has(subscription.subscribedTopicRegex));
+  return member === undefined ? { cause: 'topics-changed' } : triggeredBy(member, 'subscription-changed');
 }

@@ -1,3 +1,4 @@
+import type { RebalanceCause } from '../../../../../protocol/samsa/rebalances.ts';
 import { NOTHING } from '../../runtime/decision.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
@@ -13,7 +14,16 @@ export interface SessionRules<M extends ModernMember, G extends ModernGroup<M>> 
   find(state: GroupState, groupId: string): G | undefined;
   timeoutMs(state: GroupState, groupId: string, subscription: M['subscription']): number;
   /** The records that remove members and bump the group epoch. */
-  remove(state: GroupState, group: G, members: readonly M[]): GroupRecord[];
+  remove(state: GroupState, group: G, members: readonly M[], cause: RebalanceCause): GroupRecord[];
+}
+
+interface Removal {
+  readonly groupId: string;
+  readonly memberId: string;
+  /** For the log. */
+  readonly reason: string;
+  readonly cause: RebalanceCause;
+  readonly epoch?: number;
 }
 
 /**
@@ -29,8 +39,8 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
 
   start(state: GroupState, groupId: string, memberId: string, subscription: M['subscription']): void {
     const timeoutMs = this.#rules.timeoutMs(state, groupId, subscription);
-    const reason = 'session timeout expired';
-    this.removeAfter(state, timerKey('session', groupId, memberId), timeoutMs, { groupId, memberId, reason });
+    const removal: Removal = { groupId, memberId, reason: 'session timeout expired', cause: 'session-expired' };
+    this.removeAfter(state, timerKey('session', groupId, memberId), timeoutMs, removal);
   }
 
   /**
@@ -45,7 +55,13 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
       return;
     }
     const reason = 'it did not revoke its partitions in time';
-    this.removeAfter(state, key, rebalanceTimeoutMs, { groupId, memberId, reason, epoch: current.epoch });
+    this.removeAfter(state, key, rebalanceTimeoutMs, {
+      groupId,
+      memberId,
+      reason,
+      cause: 'rebalance-timeout',
+      epoch: current.epoch,
+    });
   }
 
   /**
@@ -67,7 +83,7 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
     state: GroupState,
     key: string,
     timeoutMs: number,
-    { groupId, memberId, reason, epoch }: { groupId: string; memberId: string; reason: string; epoch?: number },
+    { groupId, memberId, reason, cause, epoch }: Removal,
   ): void {
     const end = (): GroupWrite<void> => {
       const group = this.#rules.find(state, groupId);
@@ -76,7 +92,7 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
       const isRevoking = member.current.epoch === epoch && member.current.state === MemberState.UNREVOKED_PARTITIONS;
       if (epoch !== undefined && !isRevoking) return NOTHING;
       state.logger.info({ groupId, memberId }, `removing member from group: ${reason}`);
-      return { records: this.#rules.remove(state, group, [member]), response: undefined };
+      return { records: this.#rules.remove(state, group, [member], cause), response: undefined };
     };
     const isHeld = state.grace?.(groupId, timeoutMs, () => [memberId]);
     state.timers.scheduleUnless(isHeld, key, timeoutMs, end, RETRY_MS);

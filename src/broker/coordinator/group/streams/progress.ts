@@ -3,6 +3,7 @@
  * assignment, and reconciles the member, following the same steps and rules as Kafka's
  * `GroupMetadataManager.streamsGroupHeartbeat`.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { Assignment } from '../assignors/assignor.ts';
@@ -20,6 +21,8 @@ import {
 import { invalidRequest, type Sender } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import type { NextGroup, Target } from '../modern/targets.ts';
+import { triggeredBy } from '../modern/triggers.ts';
+import type { Trigger } from '../rebalance-history.ts';
 import { streamsSessions } from './leave.ts';
 import type { StreamsClient, StreamsHeartbeat } from './request.ts';
 import type { Status } from './status.ts';
@@ -109,7 +112,22 @@ function updatedEpoch(state: GroupState, group: StreamsGroup, update: MemberUpda
     return old.epoch;
   }
   records.push(metadataRecord(group.groupId, { ...metadata, epoch: old.epoch + 1 }));
+  state.rebalances.add(group.groupId, triggerOf(group, update));
   return old.epoch + 1;
+}
+
+/** Why a member's heartbeat bumps the group epoch. */
+function triggerOf(group: StreamsGroup, { sender, details, topology }: MemberUpdate): Trigger {
+  const { memberId, subscription: was } = sender.member;
+  if (needsAssignment(was, details)) {
+    const isKnown = group.members.has(memberId) || sender.replaced !== null;
+    return triggeredBy({ memberId, subscription: details }, isKnown ? 'rejoined' : 'joined');
+  }
+
+  const { metadataHash, validatedTopologyEpoch } = group.metadata();
+  const wasReady = validatedTopologyEpoch >= 0;
+  const hasSameTopics = metadataHash === topology.metadataHash && wasReady === (topology.problem === null);
+  return { cause: hasSameTopics ? 'config-changed' : 'topics-changed' };
 }
 
 /**

@@ -1,0 +1,41 @@
+/** Words a group's rebalances, in the same way for the command line and the console. */
+import type { RebalanceCause, Rebalances } from '../../../protocol/samsa/rebalances.ts';
+import { abridged, count } from '../../common/text/wording.ts';
+import { age } from './outlook.ts';
+
+const BECAUSE: Readonly<Record<RebalanceCause, (client: string) => string>> = {
+  joined: (client) => `${client} joined`,
+  left: (client) => `${client} left`,
+  rejoined: (client) => `${client} rejoined`,
+  'subscription-changed': (client) => `${client} changed its subscription`,
+  'session-expired': (client) => `${client} exceeded its session timeout`,
+  'rebalance-timeout': (client) => `${client} exceeded its rebalance timeout`,
+  'poll-timeout': (client) => `${client} exceeded its poll interval`,
+  'suspected-poll-timeout': (client) => `${client} probably exceeded its poll interval`,
+  'topics-changed': () => 'its topics or their partitions changed',
+  'config-changed': () => 'a config changed',
+  coordinator: () => 'its coordinator needed a new assignment',
+};
+
+/** For example, `14 rebalances in 2 minutes; the last 5 seconds ago, because shipper-2 exceeded its poll interval`. */
+export function rebalanceText({ recent, recentMs, last }: Rebalances): string {
+  const client = abridged(last.clientId || last.memberId || 'a member');
+  // A later release may report a cause that this one does not know.
+  const cause = Object.hasOwn(BECAUSE, last.cause) ? BECAUSE[last.cause](client) : `of ${last.cause}`;
+  const latest = `${age(last.ageMs)} ago, because ${cause}${last.isReturn ? ' and then rejoined' : ''}`;
+  if (recent < 2) return `last rebalance ${latest}`;
+
+  const minutes = Math.max(1, Math.ceil(recentMs / 60_000));
+  return `${recent} rebalances in ${count(minutes, 'minute')}; the last ${latest}`;
+}
+
+/** Kafka calls a group stable between any two rebalances, even while its members keep losing their partitions. */
+export function shownState(
+  state: string,
+  findings: readonly { readonly code: string; readonly status: string }[],
+): string {
+  const isLosingMembers = findings.some(
+    ({ code, status }) => status === 'warning' && (code === 'rebalance-loop' || code === 'slow-handler'),
+  );
+  return state === 'Stable' && isLosingMembers ? 'Unstable' : state;
+}
