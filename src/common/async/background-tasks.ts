@@ -16,10 +16,16 @@ export class BackgroundTasks {
   }
 
   start(what: string, run: () => Promise<void>): void {
+    void this.run(what, run);
+  }
+
+  /** Like `start`, but resolves when the task has ended. */
+  run(what: string, run: () => Promise<void>): Promise<void> {
     const task = run()
       .catch((error) => this.#logger.error({ err: error }, `${what} failed`))
       .finally(() => void this.#running.delete(task));
     this.#running.add(task);
+    return task;
   }
 
   /** Runs a task periodically, waiting `intervalMs` after each run. */

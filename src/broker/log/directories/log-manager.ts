@@ -362,6 +362,12 @@ export class LogManager {
     return deleted;
   }
 
+  /** Frees the space of the deleted logs now, instead of after `file.delete.delay.ms`. */
+  async purgeDeleted(): Promise<void> {
+    await this.#changes.settled();
+    await this.#remover.removeRenamed();
+  }
+
   /** Whether a deleted log may still be on disk under its own name. */
   get isDeleting(): boolean {
     return this.#runningDeletions > 0 || this.#remover.hasUnfinished;

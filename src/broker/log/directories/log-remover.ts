@@ -44,7 +44,7 @@ const RENAME_TIMEOUT_MS = 500;
  */
 export class LogRemover {
   readonly #options: LogRemoverOptions;
-  readonly #renamed = new Map<Log, Timer>();
+  readonly #renamed = new Map<Log, { readonly timer: Timer; readonly remove: () => Promise<void> }>();
   /** The directories whose removal in place has not finished, by path. */
   readonly #unfinished = new Map<string, Place & { readonly keptIn: string }>();
   readonly #removals = new NameQueue();
@@ -73,14 +73,21 @@ export class LogRemover {
       }
       return;
     }
-    const timer = clock.after(log.config.fileDeleteDelayMs, () => {
+    const remove = (): Promise<void> => {
+      timer.cancel();
       this.#renamed.delete(log);
-      tasks.start('removing a deleted log', async () => {
+      return tasks.run('removing a deleted log', async () => {
         await log.abandon();
         await removeLogFiles(fs, directory, home.salvage, logger);
       });
-    });
-    this.#renamed.set(log, timer);
+    };
+    const timer = clock.after(log.config.fileDeleteDelayMs, () => void remove());
+    this.#renamed.set(log, { timer, remove });
+  }
+
+  /** Removes the renamed logs without waiting for `file.delete.delay.ms`. */
+  async removeRenamed(): Promise<void> {
+    await Promise.all([...this.#renamed.values()].map(({ remove }) => remove()));
   }
 
   /** Removes a closed log without renaming its directory. If that is refused too, `retry` and `vacate` finish it. */
@@ -198,7 +205,7 @@ export class LogRemover {
 
   /** Cancels pending removals; the next startup completes them. */
   async close(parallelism: number): Promise<void> {
-    for (const timer of this.#renamed.values()) timer.cancel();
+    for (const { timer } of this.#renamed.values()) timer.cancel();
     await inParallel([...this.#renamed.keys()], parallelism, async (log) => {
       try {
         await log.closeMovedAway();
