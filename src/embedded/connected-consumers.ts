@@ -41,7 +41,7 @@ const STREAMS_CLIENT_ID = /-StreamThread-\d+-consumer$/;
 const FETCH_TIMEOUT_MS = 1_000;
 const KAFKAJS_FETCH_VERSION = 11;
 /** The assignors that only kafkajs has, by itself and in NestJS. */
-const KAFKAJS_ASSIGNORS = ['RoundRobinAssigner', 'NestReplyPartitionAssigner'];
+export const KAFKAJS_ASSIGNORS = ['RoundRobinAssigner', 'NestReplyPartitionAssigner'];
 const CLASSIC_APIS = [JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP];
 export const MEMBER_APIS = [...CLASSIC_APIS, CONSUMER_GROUP_HEARTBEAT, STREAMS_GROUP_HEARTBEAT, SHARE_GROUP_HEARTBEAT];
 const CONSUMER_API_KEYS = new Set([FETCH, SHARE_FETCH, OFFSET_FETCH, ...MEMBER_APIS].map(([{ apiKey }]) => apiKey));
@@ -65,6 +65,7 @@ interface Members {
   readonly clientId: string;
   readonly groupId: string;
   isShareGroup: boolean;
+  isKafkajs: boolean;
   /** Whether a streams group member has yet to learn the new topic IDs. Unlike other assignments, its own has none. */
   hasOldTopicIds: boolean;
   /** A share group's subscription. Other members fetch the committed offsets of these topics for each assignment. */
@@ -110,8 +111,8 @@ export class ConnectedConsumers {
   readonly #clock: Clock;
   readonly #connections = new Map<object, Connection>();
   readonly #groups = new Map<string, Members>();
-  /** The latest response to each kafkajs member that the last reset has evicted, by its old ID. */
-  readonly #rejoins = new Map<string, Promise<object | null>>();
+  /** The IDs of the kafkajs members that the last reset has evicted. */
+  readonly #evictedIds = new Set<string>();
   #reset: RunningReset | undefined;
   #changed = Promise.withResolvers<void>();
   #isClosed = false;
@@ -130,7 +131,7 @@ export class ConnectedConsumers {
     const done = Promise.withResolvers<void>();
     const reset: RunningReset = { startedAtMs, done, interrupted: new Set(), rewinding: new Set() };
     this.#reset = reset;
-    this.#rejoins.clear();
+    this.#evictedIds.clear();
     try {
       this.#endFetches(startedAtMs);
       await this.#waitUntil(() => this.#evictionDeadlineMs(reset));
@@ -184,7 +185,7 @@ export class ConnectedConsumers {
       const { minBytes, maxWaitMs } = observed.request;
       connection.parked = broker.parked;
       connection.longFetchEndsAtMs = minBytes > 1 ? connection.fetchedAtMs + maxWaitMs : undefined;
-      if (context.apiVersion <= KAFKAJS_FETCH_VERSION) this.#interrupt(connection);
+      if (context.apiVersion <= KAFKAJS_FETCH_VERSION) this.#interrupt(connection, broker, maxWaitMs);
       this.#rewind(connection);
     } else if (observed.is(OFFSET_FETCH)) this.#onOffsetFetch(context.clientId, observed.summary());
     else if (observed.is(SHARE_FETCH)) return this.#onShareFetch(context.clientId, observed.request);
@@ -227,19 +228,36 @@ export class ConnectedConsumers {
       parked?.expire('Fetch');
       if (longFetchEndsAtMs === undefined || longFetchEndsAtMs + FETCH_TIMEOUT_MS <= nowMs) continue;
       connection.fetchedAtMs = nowMs;
-      for (const { dueAtMs } of this.#groupsOf(clientId)) {
-        for (const [memberId, atMs] of dueAtMs) dueAtMs.set(memberId, Math.max(atMs, nowMs + REACTION_TIMEOUT_MS));
-      }
+      this.#postpone(clientId, nowMs + REACTION_TIMEOUT_MS);
     }
   }
 
-  /** Fails one fetch of a member. kafkajs then rejoins without waiting for its heartbeat, and other clients retry. */
-  #interrupt(connection: Connection): void {
+  /**
+   * Fails one fetch of a member, so that kafkajs rejoins without waiting for its heartbeat. It has a fetch loop for each
+   * broker, and drops its positions at each join, so it must join once, while no other loop is running.
+   *
+   * After NOT_LEADER_OR_FOLLOWER, the loop joins by itself, and other clients just retry. After REBALANCE_IN_PROGRESS,
+   * kafkajs first stops all loops. That is slower, because a loop without partitions sleeps for `maxWaitMs`.
+   */
+  #interrupt(connection: Connection, broker: BrokerContext, maxWaitMs: number): void {
     const reset = this.#reset;
     if (reset === undefined || reset.interrupted.has(connection)) return;
-    if (!this.#groupsOf(connection.clientId).some(({ dueAtMs }) => dueAtMs.size > 0)) return;
+    const groups = this.#groupsOf(connection.clientId);
+    if (!groups.some(({ dueAtMs }) => dueAtMs.size > 0)) return;
     reset.interrupted.add(connection);
-    throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the broker is being reset');
+
+    const topics = groups.flatMap((members) => [...members.topics]);
+    if (hasOneLeader(broker, topics)) throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the broker is being reset');
+    if (!groups.every(({ isKafkajs }) => isKafkajs)) return;
+    this.#postpone(connection.clientId, this.#clock.monotonic() + maxWaitMs + REACTION_TIMEOUT_MS);
+    throw new KafkaError('REBALANCE_IN_PROGRESS', 'the broker is being reset');
+  }
+
+  /** Gives a client's members at least until `untilMs` for their next requests. */
+  #postpone(clientId: string, untilMs: number): void {
+    for (const { dueAtMs } of this.#groupsOf(clientId)) {
+      for (const [memberId, atMs] of dueAtMs) dueAtMs.set(memberId, Math.max(atMs, untilMs));
+    }
   }
 
   /** A topic that is being restored accepts a fetch at any offset, so a consumer without a group would keep its own. */
@@ -270,9 +288,8 @@ export class ConnectedConsumers {
       if (!isRefused || !members.dueAtMs.delete(memberIds[0]!)) return;
       members.dueAtMs.set('', this.#clock.monotonic() + REACTION_TIMEOUT_MS);
     });
-    if (observed.is(JOIN_GROUP) && observed.request.protocols.every(({ name }) => KAFKAJS_ASSIGNORS.includes(name))) {
-      this.#joinAsNewMember(memberIds[0]!, around);
-    }
+    if (observed.is(JOIN_GROUP)) members.isKafkajs = isKafkajsJoin(observed.request);
+    if (observed.is(JOIN_GROUP) && members.isKafkajs) this.#joinAsNewMember(memberIds[0]!, around);
     if (reset === undefined) return void track();
     if (wasKnown) {
       members.evicted++;
@@ -290,23 +307,12 @@ export class ConnectedConsumers {
 
   /**
    * kafkajs backs off for 300 ms after UNKNOWN_MEMBER_ID. It drops its positions at every join, so it loses nothing by
-   * joining as a new member. Other clients need that error to drop theirs.
-   *
-   * In a cluster, it sends one join for each broker that fails a fetch. They must all get the same new ID, or the IDs
-   * that it forgets would keep their partitions until their sessions expire.
+   * joining as a new member. Other clients need that error to drop theirs. If the group gets another coordinator, kafkajs
+   * repeats its join after the reset.
    */
   #joinAsNewMember(oldId: string, around: InterceptedRequest['around']): void {
-    if (oldId === '' || (this.#reset === undefined && !this.#rejoins.has(oldId))) return;
-
-    around((join, handle) => {
-      const joinAnew = () => handle({ ...join, memberId: '' });
-      const rejoin = Promise.resolve(this.#rejoins.get(oldId)).then(
-        (earlier) => (Object(earlier).errorCode === ErrorCode.MEMBER_ID_REQUIRED ? earlier! : joinAnew()),
-        joinAnew,
-      );
-      this.#rejoins.set(oldId, rejoin);
-      return rejoin;
-    });
+    if (this.#reset !== undefined) this.#evictedIds.add(oldId);
+    if (this.#evictedIds.has(oldId)) around((join, handle) => handle({ ...join, memberId: '' }));
   }
 
   #evictionDeadlineMs({ startedAtMs }: RunningReset): number {
@@ -359,6 +365,7 @@ export class ConnectedConsumers {
       clientId,
       groupId,
       isShareGroup: false,
+      isKafkajs: false,
       hasOldTopicIds: false,
       topics: new Set(),
       processing: new Set(),
@@ -499,6 +506,17 @@ function memberRequestOf(observed: InterceptedRequest['observed']): MemberReques
 /** In consumer, streams and share groups, epoch 0 joins the group, and a negative epoch leaves it. */
 function stepOf(memberEpoch: number): MemberRequest['step'] {
   return memberEpoch > 0 ? 'stay' : memberEpoch === 0 ? 'join' : 'leave';
+}
+
+export function isKafkajsJoin({ protocols }: { readonly protocols: readonly { readonly name: string }[] }): boolean {
+  return protocols.some(({ name }) => KAFKAJS_ASSIGNORS.includes(name));
+}
+
+function hasOneLeader(broker: BrokerContext, topics: readonly string[]): boolean {
+  const partitions = topics.flatMap((topic) => [
+    ...(broker.image().topicsByName.get(topic)?.partitions.values() ?? []),
+  ]);
+  return new Set(partitions.map(({ leader }) => leader)).size <= 1;
 }
 
 export function isReplication(observed: InterceptedRequest['observed']): boolean {

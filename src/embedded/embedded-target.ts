@@ -203,7 +203,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
         return this.#wipe();
       },
       recreated: async () => {
-        await (await this.#controller()).broker.restoreLeaderEpochs(before);
+        await (await this.#controller()).broker.restoreLeaders(before);
         await this.syncMetadata();
       },
       seed: async () => {
@@ -229,6 +229,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
     // Otherwise a broker could still report the records of a deleted topic, and the init state's records would not be
     // written.
     await this.syncMetadata();
+    await Promise.all(this.running().map(({ broker }) => broker.logs.purgeDeleted()));
   }
 
   async #applyInit(through: LaunchedBroker): Promise<void> {

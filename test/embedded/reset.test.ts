@@ -1,3 +1,5 @@
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ConfigResourceType } from '../../protocol/constants.ts';
@@ -116,6 +118,19 @@ describe('reset', () => {
       expect(await Promise.all(responses)).toEqual(values.map(() => 0));
       expect(text(await broker.records('t'))).toEqual(values);
     }
+  });
+
+  test('frees the files of the topics that it removes, and of those that the test has deleted', async () => {
+    const directory = await mkdtemp(resolve(tmpdir(), 'samsa-reset-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    await using broker = await startBroker({ storage: { directory } });
+    for (const topic of ['orders', 'orders-deleted']) await broker.produce(topic, { value: 'tea' });
+    await broker.deleteTopic('orders-deleted');
+    const ofOrders = async () => (await readdir(directory)).filter((name) => name.startsWith('orders'));
+    expect(await ofOrders()).toHaveLength(2);
+
+    await broker.reset();
+    expect(await ofOrders()).toEqual([]);
   });
 
   test('forgets client instances that subscribed to metrics before the reset', async () => {

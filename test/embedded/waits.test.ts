@@ -23,10 +23,9 @@ async function connected(broker: EmbeddedBroker): Promise<RawClient> {
 }
 
 /** Starts a kafkajs consumer, and returns the list to which it adds each value. */
-async function consuming(broker: EmbeddedBroker | EmbeddedCluster) {
+async function consuming(broker: EmbeddedBroker | EmbeddedCluster, received: string[] = []) {
   const kafka = new kafkajs.Kafka({ brokers: broker.addresses, logLevel: kafkajs.logLevel.NOTHING });
   const consumer = kafka.consumer({ groupId });
-  const received: string[] = [];
   await consumer.subscribe({ topic: 'orders', fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => void received.push(String(message.value)) });
   return { received, [Symbol.asyncDispose]: () => consumer.disconnect() };
@@ -54,25 +53,34 @@ test.each([
   }
 });
 
-test('kafkajs is one member after a reset of a cluster, although each broker makes it rejoin', async () => {
-  await using cluster = await launchCluster({ topics: { orders: 3 } });
-  await using application = await consuming(cluster);
-  const { received } = application;
-
-  for (const test of ['a', 'b', 'c']) {
-    await cluster.reset();
-    received.length = 0;
-    const orders = [0, 1, 2].map((partition) => ({ partition, value: test + partition }));
-    await cluster.produce('orders', orders);
-    await cluster.waitFor(() => new Set(received).size >= orders.length, POLL_TIMEOUT_MS);
-
+test.each([
+  { members: 1, partitions: 1 },
+  { members: 1, partitions: 3 },
+  { members: 2, partitions: 6 },
+])(
+  'after each reset of a cluster, $members kafkajs members handle each record of $partitions partitions once',
+  async ({ members, partitions }) => {
+    await using cluster = await launchCluster({ topics: { orders: partitions } });
+    await using applications = new AsyncDisposableStack();
+    const received: string[] = [];
+    for (let started = 0; started < members; started++) applications.use(await consuming(cluster, received));
     const describe = ({ client }: ClusterBroker) => client.request(DESCRIBE_GROUPS, 5, { groups: [groupId] });
-    const responses = await Promise.all(cluster.brokers.map(describe));
-    expect(responses.flatMap(({ groups }) => groups[0]!.members)).toHaveLength(1);
-    // Each of its joins makes kafkajs drop its positions, so it may handle a record twice.
-    expect(new Set(received)).toEqual(new Set(orders.map(({ value }) => value)));
-  }
-});
+
+    for (const test of ['a', 'b', 'c']) {
+      await cluster.reset();
+      received.length = 0;
+      const orders = Array.from({ length: 6 }, (_, at) => ({ partition: at % partitions, value: test + at }));
+      await cluster.produce('orders', orders);
+      await cluster.waitForConsumerGroup(groupId, POLL_TIMEOUT_MS);
+
+      const responses = await Promise.all(cluster.brokers.map(describe));
+      expect(responses.flatMap(({ groups }) => groups[0]!.members)).toHaveLength(members);
+      expect(received.toSorted()).toEqual(orders.map(({ value }) => value));
+      // kafkajs drops its positions at each join, so a second one could repeat a record.
+      expect(cluster.trace({ api: 'SyncGroup' })).toHaveLength(members);
+    }
+  },
+);
 
 test('a reset does not wait for the old ID of a member that has expired and rejoined', async () => {
   await using broker = await launchBroker({ topics, consumerClock: new StoppedClock() });

@@ -14,7 +14,7 @@ import { quorumProblems } from '../health/quorum-problems.ts';
 import { strayProblems } from '../health/stray-logs.ts';
 import { tierProblems } from '../health/tier-problems.ts';
 import { unusableConfigProblems } from '../health/unusable-configs.ts';
-import { resetMetadata, restoreLeaderEpochs } from '../metadata/control/reset-control.ts';
+import { resetMetadata, restoreLeaders } from '../metadata/control/reset-control.ts';
 import type { Endpoint, MetadataImage } from '../metadata/image/image.ts';
 import { type ScramCredential, scramKey } from '../metadata/image/scram-credentials.ts';
 import { type Activity, watchActivity } from '../metrics/activity.ts';
@@ -75,8 +75,8 @@ export class Broker extends RunningNode {
     return this.credentials.image().scramCredentials.get(scramKey(type, user));
   }
 
-  /** The partition logs, for a test's `compact()`. */
-  get logs(): Pick<OpenBroker['parts']['logs'], 'get' | 'compactNow'> {
+  /** The partition logs, for a test's `compact()` and `reset()`. */
+  get logs(): Pick<OpenBroker['parts']['logs'], 'get' | 'compactNow' | 'purgeDeleted'> {
     return this.#opened.parts.logs;
   }
 
@@ -110,10 +110,10 @@ export class Broker extends RunningNode {
     this.credentials.revocations?.beforeReset(metadata.committedImage());
   }
 
-  /** After a reset, raises the leader epochs of recreated topics to those in `before`. Needs the active controller. */
-  async restoreLeaderEpochs(before: MetadataImage): Promise<void> {
+  /** After a reset, gives recreated topics the leaders and epochs that they had in `before`. Needs the active controller. */
+  async restoreLeaders(before: MetadataImage): Promise<void> {
     const { metadata } = this.#opened.parts;
-    await metadata.controller.write((state) => restoreLeaderEpochs(state, before));
+    await metadata.controller.write((state) => restoreLeaders(state, before));
     await metadata.caughtUp();
   }
 

@@ -6,11 +6,12 @@ import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { survivesReset } from '../../../common/config/system-topics.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { quotaEntityParts } from '../image/client-quotas.ts';
-import { configResource, type MetadataImage } from '../image/image.ts';
+import { configResource, type MetadataImage, type PartitionRegistration } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { securityRecords } from '../image/security-records.ts';
 import { initialConfigs } from './config-control.ts';
 import { ATOMIC, type Decision, RecordWriter } from './decision.ts';
+import { DirectoryPlacement } from './directory-placement.ts';
 
 /**
  * Removes topics, configs, client quotas, SCRAM users, ACLs and delegation tokens, and restores the values of a freshly
@@ -59,20 +60,38 @@ export function resetMetadata(
 }
 
 /**
- * Gives the partitions of recreated topics at least the leader epochs that they had in `before`. librdkafka keeps a
- * partition's epoch even if the topic ID changes, and ignores all metadata with a lower one.
+ * Gives the partitions of recreated topics the leaders that they had in `before`, if those are replicas, and at least
+ * their leader epochs. kafkajs drops its positions when it finds that a leader has moved. librdkafka keeps a partition's
+ * epoch even if the topic ID changes, and ignores all metadata with a lower one.
  */
-export function restoreLeaderEpochs(state: MetadataImage, before: MetadataImage): Decision<void> {
+export function restoreLeaders(state: MetadataImage, before: MetadataImage): Decision<void> {
   const writer = new RecordWriter(state);
   const records: MetadataRecord[] = [];
   for (const { name, id: topicId, partitions } of state.topicsByName.values()) {
-    for (const { partition: partitionId, leader, leaderEpoch } of partitions.values()) {
-      const wanted = before.topicsByName.get(name)?.partitions.get(partitionId)?.leaderEpoch ?? 0;
+    for (const current of partitions.values()) {
+      const { partition: partitionId } = current;
+      const earlier = before.topicsByName.get(name)?.partitions.get(partitionId);
+      if (earlier === undefined) continue;
+
+      const leader = current.isr.includes(earlier.leader) ? earlier.leader : current.leader;
+      let epoch = current.leaderEpoch;
+      if (leader !== current.leader) {
+        records.push(writer.write('PartitionChangeRecord', { topicId, partitionId, ...ledBy(leader, current, state) }));
+        epoch++;
+      }
       // A record that names a leader bumps the epoch, even if the leader stays the same.
-      for (let epoch = leaderEpoch; epoch < wanted; epoch++) {
+      for (; epoch < earlier.leaderEpoch; epoch++) {
         records.push(writer.write('PartitionChangeRecord', { topicId, partitionId, leader }));
       }
     }
   }
   return { records, response: undefined, writing: ATOMIC };
+}
+
+/** Makes the leader the preferred replica too, so that no later election moves it back. */
+function ledBy(leader: number, { replicas, directories }: PartitionRegistration, state: MetadataImage) {
+  const at = replicas.indexOf(leader);
+  const rotated = <T>(items: readonly T[]): T[] => [...items.slice(at), ...items.slice(0, at)];
+  const change = { leader, replicas: rotated(replicas) };
+  return new DirectoryPlacement(state).isSupported ? { ...change, directories: rotated(directories) } : change;
 }
