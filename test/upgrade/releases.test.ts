@@ -1,7 +1,7 @@
 /**
- * Opens the data directory and the backup that each release has written, as docs/reference/versions.md promises. If a
- * test here fails, users could not upgrade: change the code, and not the recording. A fresh recording passes
- * the same tests, so that the next release can be recorded.
+ * Opens the data directory and the backup that each release has written, as docs/reference/versions.md promises. A
+ * recording is named after its release or its commit. If a test here fails, users could not upgrade: change the code,
+ * and not the recording. A fresh recording passes the same tests, so that the next release can be recorded.
  */
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
