@@ -392,7 +392,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
       }
       const { encodeMessages } = await import('./schema-encoding.ts');
       const encoded = await encodeMessages(
-        this.#anyBroker().broker,
+        { broker: this.#anyBroker().broker, schemaIds: this.#parts.schemaIds },
         this.#openLink().cluster,
         topic,
         messages,

@@ -64,7 +64,7 @@ export async function launch(
   parts: SharedParts,
   { settings, clusterId, faults, advice, ...ports }: LaunchOptions,
 ): Promise<LaunchedBroker> {
-  const { release, heartbeats } = parts;
+  const { release, heartbeats, schemaIds } = parts;
   const { config, warnings } = loadBrokerConfig({
     defaults: ['samsa.diagnostics=full', ...Array.from(release?.configs.settings ?? [], (each) => each.join('='))],
     set: Object.entries(settings).map(([key, value]) => `${key}=${value}`),
@@ -106,12 +106,13 @@ export async function launch(
 
   try {
     const client = broker.localClient({ clientId: OWN_CLIENT_ID, maxRecordBytes: Number.POSITIVE_INFINITY });
-    const initOptions = { clientId: OWN_CLIENT_ID, listenerName: config.interBrokerListenerName };
+    const initOptions = { clientId: OWN_CLIENT_ID, listenerName: config.interBrokerListenerName, schemaIds };
     const { host, port } = broker.advertisedListeners[0]!;
     broker.onChange(parts.changed);
 
     const interceptRegistry = registryInterceptor(faults);
-    const http = await serveHttpLazily({ config, broker, clock: ports.clock, interceptRegistry }, parts.defersHttp);
+    const httpOptions = { config, broker, clock: ports.clock, interceptRegistry, schemaIds };
+    const http = await serveHttpLazily(httpOptions, parts.defersHttp);
     return {
       broker,
       client,

@@ -12,6 +12,7 @@ import { codedError } from '../common/text/coded-errors.ts';
 import { LazyRegistry } from '../services/records/codec.ts';
 import { RegistryError } from '../services/schema-registry/errors.ts';
 import type { DecodedMessage, MessagePart, SchemaChoice } from '../services/schema-registry/wire.ts';
+import type { IssuedSchemaIds } from './issued-schema-ids.ts';
 import type { SchemaOptions } from './schema-options.ts';
 
 const OWNER = 'produce';
@@ -21,13 +22,13 @@ const OWNER = 'produce';
  * invalid or incompatible, or if a message does not match its schema.
  */
 export async function encodeMessages(
-  broker: Broker,
+  { broker, schemaIds }: { readonly broker: Broker; readonly schemaIds: IssuedSchemaIds },
   cluster: Cluster,
   topic: string,
   messages: readonly Message[],
   options: SchemaOptions,
 ): Promise<readonly Message[]> {
-  const lazy = LazyRegistry.of(broker);
+  const lazy = LazyRegistry.of(broker, schemaIds);
   lazy.checkIsOn();
   const registry = await lazy.load();
   const choose = async (part: MessagePart): Promise<SchemaChoice | undefined> => {

@@ -4,6 +4,7 @@ import type { Clock } from '../common/platform/clock.ts';
 import { openTelemetry } from '../common/platform/open-telemetry.ts';
 import type { HttpInterceptor } from '../services/http/server/base-app.ts';
 import type { HttpServer } from '../services/http/server/http-server.ts';
+import type { SchemaIdMemory } from '../services/schema-registry/registry.ts';
 import { deferHttp, type ServedHttp } from './deferred-http.ts';
 
 export interface ServeHttpOptions {
@@ -13,6 +14,7 @@ export interface ServeHttpOptions {
   /** The clock to use. Default: the system clock. */
   readonly clock?: Clock;
   readonly interceptRegistry?: HttpInterceptor;
+  readonly schemaIds?: SchemaIdMemory;
 }
 
 /**

@@ -12,6 +12,7 @@ import { loggerOf } from './console-logger.ts';
 import { EarlierTopics } from './earlier-topics.ts';
 import { Faults, type FaultsOptions } from './faults/faults.ts';
 import { Heartbeats } from './heartbeats.ts';
+import { IssuedSchemaIds } from './issued-schema-ids.ts';
 import { loadInit } from './load-init.ts';
 import type { KafkaRelease } from './releases/kafka-release.ts';
 import { loadRelease } from './releases/load-release.ts';
@@ -32,6 +33,7 @@ export interface SharedParts {
   readonly clock: AdjustableClock;
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
+  readonly schemaIds: IssuedSchemaIds;
   readonly consumers: ConnectedConsumers;
   readonly heartbeats: Heartbeats;
   readonly diagnostics: TestDiagnostics;
@@ -61,6 +63,7 @@ export async function createSharedParts(
     clock,
     faults: new Faults({ clock, disk }),
     earlierTopics: new EarlierTopics(),
+    schemaIds: new IssuedSchemaIds(),
     consumers: new ConnectedConsumers(consumerClock ?? new SystemClock()),
     heartbeats: new Heartbeats(consumerClock ?? wallClock),
     diagnostics: {

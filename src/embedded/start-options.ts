@@ -28,7 +28,7 @@ export interface StartOptions {
    * Default: the newest.
    */
   readonly kafkaVersion?: string | undefined;
-  /** Whether to serve a schema registry on a free port; see `schemaRegistryUrl`. `reset()` deletes its schemas. */
+  /** Whether to serve a schema registry on a free port; see `schemaRegistryUrl`. `reset()` deletes its schemas, and never reuses their IDs. */
   readonly schemaRegistry?: boolean;
   /** `console`, NestJS's `Logger`, or a pino-like logger. Default: no logs. */
   readonly logger?: Logger | ConsoleLike;

@@ -5,6 +5,9 @@ import { type EmbeddedBroker, type EmbeddedCluster, startBroker, startCluster } 
 import '../../src/embedded/schema-encoding.ts';
 import '../../src/services/schema-registry/load.ts';
 import '../../src/services/http/server/http-server.ts';
+import { registryAt } from '../services/schema-registry/support.ts';
+
+type Samsa = EmbeddedBroker | EmbeddedCluster;
 
 const LARGE = 2n ** 53n + 1n;
 const ORDER = { type: 'record', name: 'Order', fields: [{ name: 'id', type: 'long' }] };
@@ -12,6 +15,60 @@ const STARTS = [
   ['broker', startBroker],
   ['cluster', startCluster],
 ] as const;
+
+describe.each(STARTS)('the schema IDs of a %s', (_, start) => {
+  const record = (name: string, type: unknown = 'int') => ({ type: 'record', name, fields: [{ name: 'n', type }] });
+
+  async function idOf({ schemaRegistryUrl }: Samsa, subject: string, schema: object, more: object = {}) {
+    const body = { schema: JSON.stringify(schema), ...more };
+    const response = await registryAt(schemaRegistryUrl)(`POST /subjects/${subject}/versions`, body);
+    expect(response.status).toBe(200);
+    return response.body.id;
+  }
+
+  test('keep their meaning across resets, however a schema is registered', async () => {
+    const init = { schemas: [{ subject: 'declared', schema: JSON.stringify(record('Declared')) }] };
+    await using samsa = await start({ schemaRegistry: true, init });
+    const overHttp = (name: string) => idOf(samsa, name, record(name));
+    const byProducing = async (name: string) => {
+      await samsa.produce(name, { value: { n: 1 } }, { valueSchema: { schema: record(name) } });
+      return (await samsa.records(name))[0]?.value?.readInt32BE(1);
+    };
+    expect([await overHttp('Invoice'), await byProducing('Order')]).toEqual([2, 3]);
+
+    await samsa.reset();
+    expect([await byProducing('Refund'), await overHttp('Order'), await overHttp('Declared')]).toEqual([4, 3, 1]);
+
+    await samsa.reset();
+    expect([await overHttp('Payment'), await byProducing('Invoice')]).toEqual([5, 2]);
+  });
+
+  test('differ if a reference has come to mean another schema', async () => {
+    await using samsa = await start({ schemaRegistry: true });
+    const references = [{ name: 'Price', subject: 'price', version: 1 }];
+    const ids = [];
+    for (const type of ['int', 'string', 'int']) {
+      await idOf(samsa, 'price', record('Price', type));
+      ids.push(await idOf(samsa, 'order', record('Order', 'Price'), { references }));
+      await samsa.reset();
+    }
+    expect(ids).toEqual([2, 4, 2]);
+  });
+
+  test('yield to an import, until the next reset', async () => {
+    await using samsa = await start({ schemaRegistry: true });
+    expect(await idOf(samsa, 'invoice', record('Invoice'))).toBe(1);
+
+    await samsa.reset();
+    await registryAt(samsa.schemaRegistryUrl)('PUT /mode/order', { mode: 'IMPORT' });
+    expect(await idOf(samsa, 'order', record('Order'), { id: 1 })).toBe(1);
+    expect(await idOf(samsa, 'invoice', record('Invoice'))).toBe(2);
+
+    await samsa.reset();
+    expect(await idOf(samsa, 'order', record('Order'))).toBe(3);
+    expect(await idOf(samsa, 'invoice', record('Invoice'))).toBe(1);
+  });
+});
 
 describe('reads with decode', () => {
   test.each([

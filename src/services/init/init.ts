@@ -26,6 +26,7 @@ import { ANONYMOUS, splitPrincipal } from '../../common/security/principal.ts';
 import { shellCommand } from '../../common/text/wording.ts';
 import { LazyRegistry } from '../records/codec.ts';
 import { RegistryError } from '../schema-registry/errors.ts';
+import type { SchemaIdMemory } from '../schema-registry/registry.ts';
 import { PARTS } from '../schema-registry/wire.ts';
 import { AppliedDeclarations, INIT_APPLIED } from './applied-declarations.ts';
 import { type Declarations, type DeclaredTopic, declarationsOf, type InitDeclaration } from './declarations.ts';
@@ -59,6 +60,7 @@ export interface ApplyOptions {
   /** Whether other brokers may still be starting. If so, wait until there are enough for the replication factor. */
   readonly expectsBrokers?: boolean;
   readonly signal?: AbortSignal;
+  readonly schemaIds?: SchemaIdMemory | undefined;
 }
 
 /** The declarations of all sources, with the backup opened. */
@@ -210,7 +212,7 @@ class InitRun {
     this.#declared = declared;
     this.#createdTopics = createdTopics;
     this.#broker = broker;
-    this.#registry = LazyRegistry.of(broker);
+    this.#registry = LazyRegistry.of(broker, options.schemaIds);
     this.#client = client;
     this.#options = options;
     this.#logger = broker.loggerNamed('samsa.broker');

@@ -10,7 +10,7 @@ import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { RegistryError } from '../schema-registry/errors.ts';
-import type { SchemaRegistry } from '../schema-registry/registry.ts';
+import type { SchemaIdMemory, SchemaRegistry } from '../schema-registry/registry.ts';
 import { savedChoice } from '../schema-registry/saved-choice.ts';
 import { RegistryState, withoutAlias } from '../schema-registry/store/state.ts';
 import { SchemaStore } from '../schema-registry/store/store.ts';
@@ -40,6 +40,7 @@ interface RegistryOptions extends Ports {
   /** Whether the broker has `schema.registry=off`. */
   readonly isOff?: boolean;
   readonly maxValueBytes?: number;
+  readonly schemaIds?: SchemaIdMemory | undefined;
 }
 
 /** A registry that loads its schema formats only when a schema is used, because they are a megabyte of code. */
@@ -53,9 +54,18 @@ export class LazyRegistry {
     this.options = options;
   }
 
-  static of({ settings, timeBudget, sandbox }: { readonly settings: Settings } & Ports): LazyRegistry {
+  static of(
+    { settings, timeBudget, sandbox }: { readonly settings: Settings } & Ports,
+    schemaIds?: SchemaIdMemory,
+  ): LazyRegistry {
     const topic = settings.text('schema.registry.topic')!;
-    return new LazyRegistry({ topic, isOff: settings.text('schema.registry') === 'off', timeBudget, sandbox });
+    return new LazyRegistry({
+      topic,
+      isOff: settings.text('schema.registry') === 'off',
+      timeBudget,
+      sandbox,
+      schemaIds,
+    });
   }
 
   codec(cluster: Cluster, options: CodecOptions): RecordCodec {
@@ -63,9 +73,9 @@ export class LazyRegistry {
   }
 
   load(): Promise<SchemaRegistry> {
-    const { timeBudget, sandbox, maxValueBytes } = this.options;
+    const { timeBudget, sandbox, maxValueBytes, schemaIds } = this.options;
     this.#loaded ??= import('../schema-registry/load.ts').then(
-      ({ SchemaRegistry }) => new SchemaRegistry(this.store, timeBudget, sandbox, maxValueBytes),
+      ({ SchemaRegistry }) => new SchemaRegistry(this.store, timeBudget, sandbox, maxValueBytes, schemaIds),
     );
     return this.#loaded;
   }

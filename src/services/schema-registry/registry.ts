@@ -40,6 +40,13 @@ export interface SchemaRequest extends SchemaContent {
   readonly slices?: Slices;
 }
 
+/** The IDs that were issued before the schemas topic was deleted. Only a test broker remembers them, across resets. */
+export interface SchemaIdMemory {
+  idOf(schemaKey: string): number | undefined;
+  has(context: string, id: number): boolean;
+  add(context: string, id: number, schemaKey: string): void;
+}
+
 /** A request whose schema text has been converted to the form in which the registry stores it. */
 type Prepared = Candidate & SchemaRequest;
 
@@ -57,8 +64,16 @@ export class SchemaRegistry {
   readonly timeBudget: TimeBudget;
   readonly #sandbox: Sandbox;
   readonly #identities: Identities = new WeakMap();
+  readonly #issuedIds: SchemaIdMemory | undefined;
 
-  constructor(store: SchemaStore, timeBudget: TimeBudget, sandbox: Sandbox, maxValueBytes = 256 * 1024) {
+  constructor(
+    store: SchemaStore,
+    timeBudget: TimeBudget,
+    sandbox: Sandbox,
+    maxValueBytes = 256 * 1024,
+    issuedIds?: SchemaIdMemory,
+  ) {
+    this.#issuedIds = issuedIds;
     this.maxValueBytes = maxValueBytes;
     this.timeBudget = timeBudget;
     this.#sandbox = sandbox;
@@ -80,11 +95,33 @@ export class SchemaRegistry {
     // not require write permission or wait for other changes.
     const state = await this.store.read(cluster);
     const known = await this.registered(state, request);
-    if (known !== undefined) return known;
+    if (known !== undefined) return this.#issued(state, known);
     checkMayWrite?.();
     // Do a dry run first, so that a schema that exceeds the sandbox limits does not delay other clients' changes.
     await state.decide((current) => this.#decide(current, request));
-    return this.store.change(cluster, (current) => this.#decide(current, { ...request, owner: CHANGES_OWNER }));
+
+    let latest = state;
+    const stored = await this.store.change(cluster, (current) => {
+      latest = current;
+      return this.#decide(current, { ...request, owner: CHANGES_OWNER });
+    });
+    return this.#issued(latest, stored);
+  }
+
+  #issued(state: RegistryState, version: SchemaVersion): SchemaVersion {
+    this.#issuedIds?.add(contextOf(version.subject), version.id, schemaKeyOf(state, version));
+    return version;
+  }
+
+  /** The ID for a schema that its context does not have: the one from before a reset, or else one never issued. */
+  #newId(state: RegistryState, schema: Prepared & { readonly guid: string }): number {
+    const context = contextOf(schema.subject);
+    const isUsed = (id: number): boolean => state.withId(context, id).length > 0;
+    const earlier = this.#issuedIds?.idOf(schemaKeyOf(state, schema));
+    if (earlier !== undefined && !isUsed(earlier)) return earlier;
+
+    const isTaken = (id: number): boolean => isUsed(id) || this.#issuedIds?.has(context, id) === true;
+    return nextId(state.highestIds.get(context) ?? 0, schema.guid, isTaken);
   }
 
   /** Returns the existing version if the schema is already registered. */
@@ -200,7 +237,7 @@ export class SchemaRegistry {
       const same =
         (await first(state.withGuid(guid), (each) => contextOf(each.subject) === context && isSame(each))) ??
         (await this.#find(state, prepared, state.versions(subject, true), (each) => hasSameParts(each, prepared)));
-      return same ?? { ...prepared, guid, id: nextId(state, context, guid) };
+      return same ?? { ...prepared, guid, id: this.#newId(state, { ...prepared, guid }) };
     }
     const reject = (what: string) =>
       new RegistryError(
@@ -294,12 +331,21 @@ export class SchemaRegistry {
  * One imported or copied record can raise the highest ID to the limit for good. IDs then come from the upper half of
  * the range, chosen by the GUID, so that a permanently deleted schema's ID is very unlikely to be reused.
  */
-function nextId(state: RegistryState, context: string, guid: string): number {
-  const highest = state.highestIds.get(context) ?? 0;
-  if (highest < MAX_ID) return highest + 1;
+function nextId(highest: number, guid: string, isTaken: (id: number) => boolean): number {
+  for (let id = highest + 1; id <= MAX_ID; id++) if (!isTaken(id)) return id;
+
   let id = MAX_ID - (Number.parseInt(guid.slice(0, 8), 16) % 2 ** 30);
-  while (state.withId(context, id).length > 0) id--;
+  while (isTaken(id)) id--;
   return id;
+}
+
+/** Identifies a schema across resets. Its GUID covers only the names and versions of its references, which are reused. */
+function schemaKeyOf(
+  state: RegistryState,
+  { subject, guid, schemaType, references }: Pick<SchemaVersion, 'subject' | 'guid' | 'schemaType' | 'references'>,
+): string {
+  const referredIds = references.map((each) => state.version(referredSubject(each, subject), each.version)?.id);
+  return JSON.stringify([contextOf(subject), schemaType, guid, referredIds]);
 }
 
 /**

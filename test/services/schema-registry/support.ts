@@ -1,4 +1,5 @@
-import { afterAll, beforeEach } from 'vitest';
+import { afterAll, beforeEach, vi } from 'vitest';
+import { IssuedSchemaIds } from '../../../src/embedded/issued-schema-ids.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
 import type { HandlerResponse } from '../http/support.ts';
 
@@ -21,9 +22,18 @@ export function registryAt(url: string, headers: Record<string, string> = {}): A
   };
 }
 
+/** Makes test brokers issue IDs as a production broker does, so that a reset leaves a registry that is like new. */
+export function forgetSchemaIds(): void {
+  beforeEach(() => {
+    const add = vi.spyOn(IssuedSchemaIds.prototype, 'add').mockImplementation(() => {});
+    return () => add.mockRestore();
+  });
+}
+
 /** An HTTP-enabled broker shared by all tests in a file and reset before each test. */
 export async function sharedRegistry(): Promise<{ readonly broker: EmbeddedBroker; readonly ask: Ask }> {
   const starting = startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  forgetSchemaIds();
   beforeEach(async () => (await starting).reset());
   afterAll(async () => (await starting).close());
   const broker = await starting;

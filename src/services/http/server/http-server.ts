@@ -11,6 +11,7 @@ import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warn
 import type { ListeningPort, Socket } from '../../../common/platform/network/network.ts';
 import type { Tracing } from '../../../common/platform/tracing.ts';
 import type { LazyRegistry } from '../../records/codec.ts';
+import type { SchemaIdMemory } from '../../schema-registry/registry.ts';
 import { accessChecks } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
 import { Idempotency, type KeyState } from '../idempotency/idempotency.ts';
@@ -44,6 +45,7 @@ export interface HttpServerOptions {
   readonly tracing?: Tracing | undefined;
   /** Called before each request to the schema registry, for fault injection in tests. */
   readonly interceptRegistry?: HttpInterceptor | undefined;
+  readonly schemaIds?: SchemaIdMemory | undefined;
 }
 
 /** How long a graceful shutdown waits for clients to read their responses. */
@@ -211,7 +213,7 @@ function createParts(options: HttpServerOptions & { readonly clock: Clock }, htt
 /** Creates the context that the routes of all listeners share. */
 function createContext(parts: Parts): HttpContext {
   const { config, broker, logger, clock, stopping, admission, metrics } = parts;
-  const { connections, authentication, origins, unfinished, resets } = parts;
+  const { connections, authentication, origins, unfinished, resets, schemaIds } = parts;
   const messages = messagePool(config.httpMaxInFlightBytes);
 
   const poolClientOf = (request: FastifyRequest): string =>
@@ -227,7 +229,7 @@ function createContext(parts: Parts): HttpContext {
 
     const { timeBudget, sandbox } = broker;
     const isOff = config.schemaRegistry === 'off';
-    const opened = new LazyRegistry({ topic: config.schemaRegistryTopic, isOff, timeBudget, sandbox });
+    const opened = new LazyRegistry({ topic: config.schemaRegistryTopic, isOff, timeBudget, sandbox, schemaIds });
     if (isBroker(broker)) broker.watchLimit('schemas', () => opened.store.usage);
     registry = opened;
     return opened;
