@@ -1,16 +1,9 @@
+/** The scripts in `truncation/` show how a follower finds where its log diverges. */
 import { describe, expect, it } from 'vitest';
 import { Follower } from '../../../src/broker/replication/follower.ts';
-import type { Partition } from '../../../src/broker/replication/partition.ts';
 import { batch, DIRECTORY, openLog, readAll, values } from '../log/fixture.ts';
 import { HeldFileSystem, PooledWrites } from '../log/held-writes.ts';
-import { Replicas } from './replicas.ts';
-
-/** Returns the state that must be identical on all replicas of a partition. */
-async function content({ log }: Partition) {
-  const { logStartOffset, logEndOffset, highWatermark } = log;
-  const { records } = await log.read(logStartOffset, { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd' });
-  return { logStartOffset, logEndOffset, highWatermark, bytes: Buffer.concat(records).toString('hex') };
-}
+import { content, Replicas } from './replicas.ts';
 
 describe('a follower', () => {
   it('replicates the leader’s bytes, epochs and high watermark', async () => {
@@ -28,35 +21,6 @@ describe('a follower', () => {
     expect([second, third]).toEqual([first, first]);
     expect(replicas.get(2).log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 });
   });
-
-  it.each([
-    ['a clean failover had already dropped them', 5, 5, 0, false],
-    ['they are below the high watermark', 5, 5, 2, true],
-    ['the leader has nothing of the last clean epoch', 5, 6, 0, true],
-    ['they are of the last clean epoch', 4, 4, 0, true],
-    ['an earlier unclean election may have dropped them', 5, undefined, 0, true],
-    ['the leader is damaged', -1, 5, 0, true],
-  ])(
-    'decides whether truncated records are a loss after an unclean election if %s',
-    async (_, previousLeaderEpoch, cleanEpoch, highWatermark, isLoss) => {
-      const { log } = await openLog();
-      for (const baseOffset of [0, 1]) {
-        await log.appendAsFollower(batch(['a'], { baseOffset, partitionLeaderEpoch: 4 }));
-      }
-      log.updateHighWatermark(highWatermark);
-      const uncleanElection = { epoch: 8, reelected: 2, cleanEpoch };
-      const follower = new Follower({ log, leaderId: 2, mayBeElected: false, uncleanElection }, 8, () => {});
-      const divergingEpoch = { epoch: 4, endOffset: 1, previousLeaderEpoch };
-      await follower.take({
-        fetchOffset: 2,
-        records: Buffer.alloc(0),
-        highWatermark,
-        logStartOffset: 0,
-        divergingEpoch,
-      });
-      expect([log.logEndOffset, log.salvageFiles.map(({ kind }) => kind)]).toEqual([1, [isLoss ? 'lost' : 'spare']]);
-    },
-  );
 
   it('advances its log start offset to match the leader’s', async () => {
     const replicas = await Replicas.open(2);
@@ -98,52 +62,6 @@ describe('a follower', () => {
     expect((await consume(0)).recordsBytes).toBeGreaterThan(0);
     expect((await consume(1)).error).toBeUndefined();
     expect((await consume(2)).error?.error).toBe('NOT_LEADER_OR_FOLLOWER');
-  });
-
-  it('keeps its records when it is elected leader, and the other replicas truncate their logs to match', async () => {
-    const replicas = await Replicas.open(3);
-    await replicas.append('a');
-    for (const id of [2, 3, 2, 3]) await replicas.follow(id);
-    // Only the old leader has these records.
-    await replicas.append('lost0', 'lost1');
-    replicas.elect(2);
-    await replicas.append('b');
-    // The logs diverge at offset 1: broker 1 truncates first and then fetches.
-    for (let round = 0; round < 4; round++) for (const id of [1, 3]) expect(await replicas.follow(id)).toBeUndefined();
-    const [first, second, third] = await Promise.all([1, 2, 3].map((id) => content(replicas.get(id))));
-    expect(await readAll(replicas.get(1).log)).toEqual([
-      [0, 'a'],
-      [1, 'b'],
-    ]);
-    expect([first, third]).toEqual([second, second]);
-  });
-
-  it('truncates in several steps if each log has epochs that the other lacks (KIP-279)', async () => {
-    const replicas = await Replicas.open(2, { isr: [1], leaderEpoch: 0 });
-    const one = replicas.get(1);
-    const two = replicas.get(2);
-    await replicas.append(...values('common', 2));
-    await replicas.follow(2);
-    // Each broker in turn is the leader and the only ISR member, as can happen with unclean elections.
-    for (const [leader, value] of [
-      [1, 'x'],
-      [2, 'y'],
-      [1, 'z'],
-      [2, 'w'],
-    ] as const) {
-      replicas.elect(leader, { isr: [leader] });
-      await replicas.append(value);
-    }
-    expect([one.log.logEndOffset, two.log.logEndOffset]).toEqual([4, 4]);
-    const ends: number[] = [];
-    for (let round = 0; round < 5; round++) {
-      await replicas.follow(1);
-      ends.push(one.log.logEndOffset);
-    }
-    // One replica's log contains leader epochs 1 and 3, and the other's contains epochs 2 and 4.
-    expect(ends.slice(0, 2)).toEqual([3, 2]);
-    expect(await readAll(one.log)).toEqual(await readAll(two.log));
-    expect(await content(one)).toEqual(await content(two));
   });
 
   it('ignores a response to a stale fetch', async () => {

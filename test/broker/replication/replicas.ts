@@ -3,9 +3,11 @@
  * replicas directly.
  */
 
+import { LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { LogConfig } from '../../../src/broker/log/log-config.ts';
 import type { BrokerRegistration, PartitionRegistration } from '../../../src/broker/metadata/image/image.ts';
+import { UncleanElections } from '../../../src/broker/metadata/unclean-elections.ts';
 import { Fetch, type FetchOptions, type FetchOutcome, type FetchReads } from '../../../src/broker/replication/fetch.ts';
 import { FetchMemory, FOLLOWERS } from '../../../src/broker/replication/fetch-memory.ts';
 import type { AlteredIsr, IsrChange } from '../../../src/broker/replication/leader.ts';
@@ -17,7 +19,7 @@ import { Traffic } from '../../../src/broker/replication/traffic.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
-import { batch, openLog, TOPIC_ID } from '../log/fixture.ts';
+import { type Bench, batch, openLog, TOPIC_ID } from '../log/fixture.ts';
 
 export const MAX_LAG_MS = 30_000;
 
@@ -72,11 +74,21 @@ export function ledBy(replicas: readonly number[], leaderEpoch: number): Partiti
   };
 }
 
+/** Returns the state that must be identical on all replicas of a partition. */
+export async function content({ log }: Partition) {
+  const { logStartOffset, logEndOffset, highWatermark } = log;
+  const { records } = await log.read(logStartOffset, { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd' });
+  return { logStartOffset, logEndOffset, highWatermark, bytes: Buffer.concat(records).toString('hex') };
+}
+
 export class Replicas {
   readonly clock = new SimulatedClock();
   /** The broker registrations in the metadata. Each broker's epoch is 100 plus its ID. */
   readonly brokers = new Map<number, BrokerRegistration>();
   readonly partitions = new Map<number, Partition>();
+  /** Each broker's disk, with the log that was first opened on it. */
+  readonly disks = new Map<number, Bench>();
+  readonly #uncleanElections = new UncleanElections();
   /** ISR changes that the controller has not responded to. */
   readonly proposals: Proposal[] = [];
   /** The memory budget for fetch responses, shared by all brokers in the test. */
@@ -107,7 +119,9 @@ export class Replicas {
 
   async #openBroker(id: number, config: Partial<LogConfig>, logger: Logger): Promise<void> {
     this.broker(id, {});
-    const { log } = await openLog(config);
+    const disk = await openLog(config);
+    this.disks.set(id, disk);
+    const { log } = disk;
     const ports = {
       localBrokerId: id,
       clock: this.clock,
@@ -124,7 +138,8 @@ export class Replicas {
     this.#parked.set(id, parked);
     const onChange = ({ name }: Partition): void => parked.checkAndComplete(name);
     const { registration } = this;
-    this.partitions.set(id, new Partition({ log, topicId: TOPIC_ID, registration, ports, onChange }));
+    const uncleanElection = () => this.#uncleanElections.find(TOPIC_ID, 0, id);
+    this.partitions.set(id, new Partition({ log, topicId: TOPIC_ID, registration, ports, onChange, uncleanElection }));
   }
 
   /** Changes a broker's registration in the metadata. */
@@ -161,6 +176,14 @@ export class Replicas {
   /** Starts the next leader epoch with `leader` as the leader. */
   elect(leader: number, change: Partial<PartitionRegistration> = {}, brokers?: readonly number[]): void {
     this.update({ leader, leaderEpoch: this.registration.leaderEpoch + 1, ...change }, brokers);
+  }
+
+  /** Elects a broker outside the ISR, which reports at once that it has recovered. */
+  electUncleanly(leader: number): void {
+    const before = this.registration;
+    this.elect(leader, { isr: [leader] });
+    const change = { topicId: TOPIC_ID, leaderRecoveryState: LeaderRecoveryState.RECOVERING, isr: [leader] };
+    this.#uncleanElections.noteChange(change, before, this.registration);
   }
 
   append(...values: string[]) {
@@ -249,13 +272,19 @@ export class Replicas {
    * the response. Returns the error, if any.
    */
   async follow(id: number): Promise<string | undefined> {
+    return (await this.exchange(id)).error?.error;
+  }
+
+  /** Like `follow`, but returns the leader's response. */
+  async exchange(id: number): Promise<PartitionRead> {
     const { follower, leaderId } = this.get(id);
     const wanted = follower!.nextFetch;
-    const response = await this.fetch(id, wanted, {}, leaderId);
+    const sender = { brokerId: id, brokerEpoch: this.brokers.get(id)?.epoch ?? -1, isSamsa: true };
+    const response = await this.fetch(id, wanted, { follower: sender }, leaderId);
     const { error, data, highWatermark, logStartOffset, divergingEpoch } = response;
-    if (error !== undefined) return error.error;
+    if (error !== undefined) return response;
     const records = Buffer.concat(data.records);
     await follower!.take({ fetchOffset: wanted.fetchOffset, records, highWatermark, logStartOffset, divergingEpoch });
-    return undefined;
+    return response;
   }
 }
