@@ -33,6 +33,17 @@ test('every simulation runs at night', () => {
   expect(jobs).toEqual(expect.arrayContaining(Object.keys(simulations).map((name) => `simulation:${name}`)));
 });
 
+test('the workflow for pull requests runs all affected entries', () => {
+  const { on, jobs: workflowJobs } = parse(read('.github/workflows/ci.yaml'));
+  const { strategy, steps } = workflowJobs.affected;
+  expect(on).toHaveProperty('pull_request');
+  expect(steps[0].with['fetch-depth']).toBe(0);
+  expect(steps.at(-1).run).toMatch(
+    /npm run test:affected -- \S+ \S+base.sha \S+ --shard \S+ matrix.shard \S+ strategy.job-total \S+$/,
+  );
+  expect(strategy.matrix.shard).toEqual([1, 2, 3, 4]);
+});
+
 test('the shards of the nightly workflow run every job once', () => {
   const { strategy, steps } = parse(read('.github/workflows/nightly.yaml')).jobs.nightly;
   expect(steps.at(-1).run).toMatch(/npm run test:nightly -- --shard \S+ matrix.shard \S+ strategy.job-total \S+$/);
