@@ -30,6 +30,17 @@ export function familyOf({ softwareName, softwareVersion }: ClientSoftware): Lib
   return FAMILIES.find(([pattern]) => pattern.test(softwareName))?.[1] ?? 'other';
 }
 
+/**
+ * Whether the broker must validate the leader epoch of a commit, because the library sends that of the records that it
+ * has read, but does not validate it when OffsetFetch returns it (ADR 0345). Java and franz-go do. Other clients send
+ * epochs that prove nothing: sarama sends 0, or repeats the one that it once fetched.
+ */
+export function reliesOnBrokerValidation(software: ClientSoftware, leaderEpoch: number): boolean {
+  if (familyOf(software) === 'librdkafka') return leaderEpoch >= 0;
+  // An application that builds its own commit with these libraries must name an epoch, and may write 0.
+  return /^(kafka-python|platformatic-kafka)/.test(software.softwareName) && leaderEpoch > 0;
+}
+
 /** Identifies a library that has sent no name. */
 export function libraryOfClientId(clientId: string): { library: string | null; family: LibraryFamily } {
   const [, library = null, family = 'other'] = DEFAULT_CLIENT_IDS.find(([pattern]) => pattern.test(clientId)) ?? [];

@@ -221,6 +221,18 @@ const clients: Suites = {
     covers: ['src/broker/diagnostics/trace*.ts'],
     files: ['clients/habits.test.ts'],
   },
+  'late-commits': {
+    does: 'consumers skip nothing after a commit that has arrived after a loss',
+    tier: 'release',
+    seconds: 30,
+    needs: ['java', 'python', 'go'],
+    covers: [
+      'src/broker/coordinator/lost-offsets.ts',
+      'src/broker/coordinator/group/offsets',
+      'protocol/client-software.ts',
+    ],
+    files: ['features/groups/late-commits.test.ts'],
+  },
   'forgotten-producers': {
     does: 'the idempotent and transactional producers of every client continue after the broker has forgotten them',
     tier: 'release',
@@ -1727,7 +1739,7 @@ export const simulations: Record<string, Simulation> = {
     short: '--seeds 20',
   },
   positions: {
-    does: 'groups, transactions and share groups while logs lose their ends and clocks are wrong',
+    does: 'groups with the habits of real clients, while logs lose their ends and nodes are upgraded',
     tier: 'release',
     seconds: 15,
     covers: [...GROUPS, ...SHARE_GROUPS, ...REPLICATION],

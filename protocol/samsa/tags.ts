@@ -44,8 +44,10 @@ export const TAGS = {
   formerReplicas: 10_000,
   // BrokerRegistrationChangeRecord
   hasDroppedFormerLogs: 10_000,
-  // PartitionRecord and ReadShareGroupState
+  // PartitionRecord
   lossEpoch: 10_001,
+  // ReadShareGroupState, in which 10,001 is retired
+  awaitedEpoch: 10_002,
   // PartitionChangeRecord
   isLossless: 10_000,
   // OffsetCommitValue, ShareSnapshotValue and ShareUpdateValue

@@ -57,8 +57,8 @@ export const shareStateQuery = {
     partitions: array('0+', {
       partition: int32('0+'),
       leaderEpoch: int32('0+'),
-      // Samsa's own: the partition's loss epoch, as the sender knows it.
-      lossEpoch: int32('0+', { tagged: '0+', tag: TAGS.lossEpoch, default: -1, ignorable: true }),
+      // Samsa's own: the coordinator waits until its metadata has this leader epoch, which may have followed a loss.
+      awaitedEpoch: int32('0+', { tagged: '0+', tag: TAGS.awaitedEpoch, default: -1, ignorable: true }),
     }),
   }),
 } as const satisfies Fields;

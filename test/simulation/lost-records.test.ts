@@ -1,9 +1,9 @@
 /** No group skips the records that take the offsets of lost ones, and nothing is reported without a loss. */
-import { expect, it } from 'vitest';
-import { ErrorCode } from '../../protocol/errors.ts';
-import { BatchView, records } from '../../protocol/records/batch.ts';
-import { crc32c } from '../../protocol/records/crc32c.ts';
+import { expect, it, onTestFinished } from 'vitest';
+import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { ACCEPT_LOSS } from '../../protocol/samsa/schema/accept-loss.ts';
+import { TAGS } from '../../protocol/samsa/tags.ts';
+import { Partition } from '../../src/broker/replication/partition.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
@@ -11,7 +11,9 @@ import * as api from '../support/apis.ts';
 import { LOG_DIR, SOON_MS, UNFLUSHED } from './broker-cluster.ts';
 import { intactBatches } from './cluster/replica-watch.ts';
 import { ObservedCluster, ORDERS } from './observed-cluster.ts';
+import { replace } from './planted-bug.ts';
 import { offline } from './storage/damage.ts';
+import { removeTag } from './storage/without-tag.ts';
 
 const SETTINGS = {
   'samsa.durable': 'true',
@@ -22,8 +24,6 @@ const SETTINGS = {
   'share.coordinator.state.topic.min.isr': '1',
 };
 const UNCLEAN = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
-/** `TAGS.seenEpoch` as a varint. */
-const SEEN_EPOCH_TAG = Buffer.from([0x90, 0x4e]);
 
 /** Returns the values that the share group receives. It leaves those in `held` unfinished, and accepts the others. */
 function work(world: ObservedCluster, held: readonly string[] = []): Promise<string[]> {
@@ -70,14 +70,15 @@ async function acceptLossOfLog(world: ObservedCluster): Promise<void> {
   await world.run(1000);
 }
 
-/** Gives each `seenEpoch` field an unknown tag. It is the last field of its record, and has four bytes. */
-function withoutSeenEpochs(batch: Buffer): Buffer {
-  const bytes = Buffer.from(batch);
-  for (const { value } of records(new BatchView(bytes))) {
-    if (value?.subarray(-5 - SEEN_EPOCH_TAG.length, -5).equals(SEEN_EPOCH_TAG)) value[value.length - 6]!++;
-  }
-  bytes.writeUInt32BE(crc32c(bytes.subarray(21)), 17);
-  return bytes;
+/** Returns the disk that a power failure leaves, if it has everything except for the later records of the partition. */
+async function withFirstRecordOnly(world: ObservedCluster): Promise<MemoryFileSystem> {
+  const machine = world.machines[0]!;
+  machine.kill();
+  const disk = new MemoryFileSystem({ now: () => 0 });
+  disk.copyFrom(machine.disk);
+  await disk.writeFile(`${LOG_DIR}/orders-0/${'0'.repeat(20)}.log`, intactBatches(disk, 'orders-0')[0]!.bytes());
+  await disk.remove(`${LOG_DIR}/.disk-session`);
+  return disk;
 }
 
 it.each([
@@ -100,7 +101,8 @@ it.each([
   );
 });
 
-it('a consumer waits for the leader to check its position, and a tool gets the stored offset meanwhile', async () => {
+/** A group has read three records, of which broker 3, the new leader, has one. Broker 1 is the coordinator. */
+async function afterUncleanElection(): Promise<ObservedCluster> {
   const world = await ObservedCluster.start([2, 3], { ...SETTINGS, ...UNCLEAN });
   const [, two, three] = world.machines;
   for (const machine of [two!, three!]) machine.kill();
@@ -113,27 +115,78 @@ it('a consumer waits for the leader to check its position, and a tool gets the s
   await world.untilIsr(2);
   await world.finish(commitOffsets(world.client, 'billing', [{ ...ORDERS, offset: 3 }]));
   await world.electUncleanly(0);
-  await world.kill(3);
+  return world;
+}
 
+async function fetchOnce(world: ObservedCluster) {
   const link = await world.finish(world.client.broker(1));
   const request = { groupId: 'billing', topics: [{ name: 'orders', partitionIndexes: [0] }] };
-  const response = await world.finish(link.send(api.offsetFetch, request, { maxVersion: 7 }));
-  expect(response.errorCode).toBe(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+  return world.finish(link.send(api.offsetFetch, request, { maxVersion: 7 }));
+}
+
+it('a partition that is offline some time after its loss does not keep a consumer from its offsets', async () => {
+  const world = await afterUncleanElection();
+  await world.kill(3);
+  expect(await fetchOnce(world)).toMatchObject({ errorCode: 0, topics: [{ partitions: [{ committedOffset: 1 }] }] });
+});
+
+it('a consumer waits until the leader checks its position, while health is red and a tool gets the stored offset', async () => {
+  const restore = replace(Partition.prototype, 'endOffsetForEpoch', (original) => {
+    return function (this: Partition, epoch) {
+      if (epoch === this.leaderEpoch) return original.call(this, epoch);
+      throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this leader checks no position');
+    };
+  });
+  onTestFinished(restore);
+  const world = await afterUncleanElection();
+  await world.run(SOON_MS);
+
+  const stall = expect.stringMatching(/^group billing cannot read orders-0: .* with broker 3$/);
+  expect((await fetchOnce(world)).errorCode).toBe(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
   expect((await world.finish(committedOffsets(world.client, 'billing', null))).get('orders-0')?.offset).toBe(3);
-  world.start(three!);
+  expect(await world.findings()).toContainEqual(stall);
+
+  restore();
+  await world.run(5000);
+  expect(await world.findings()).not.toContainEqual(stall);
   expect(await committed(world)).toBe(1);
+});
+
+it('a commit without a seen epoch is rewound if a sole broker has lost records before it loads the commit', async () => {
+  const before = await ObservedCluster.start([1], { ...SETTINGS, ...UNFLUSHED });
+  await before.produce('a', 'b', 'c');
+  await before.finish(commitOffsets(before.client, 'billing', [{ ...ORDERS, offset: 3 }]));
+  const disk = await withFirstRecordOnly(before);
+  await removeTag(disk, `${LOG_DIR}/__consumer_offsets-0`, '.log', TAGS.seenEpoch);
+
+  const world = new ObservedCluster(1);
+  await world.boot([1], [1], SETTINGS, new Map([[1, disk]]));
+  await world.produce('d', 'e', 'f');
+  expect(await committed(world)).toBe(1);
+});
+
+it('a group is rewound if the broker loses power between re-creating a lost log and its election', async () => {
+  const world = await caughtUp();
+  const machine = world.machines[0]!;
+  machine.kill();
+  await offline(machine.disk, `${LOG_DIR}/meta.properties`, (disk) => disk.remove(`${LOG_DIR}/orders-0`));
+  world.start(machine);
+  await world.run(SOON_MS);
+  await world.finish(world.node(1).broker.replicas.acceptLoss(ORDERS));
+  await world.finish(machine.disk.syncDirectory(LOG_DIR));
+  expect(world.registration.leader).toBe(-1);
+  world.crash(machine, true);
+  await world.run(SOON_MS);
+
+  await world.produce('d', 'e', 'f', 'g');
+  expect(await committed(world)).toBe(0);
 });
 
 it('a group is rewound if the node that has lost records returns as a durable one', async () => {
   const before = await ObservedCluster.start([1], { ...SETTINGS, ...UNFLUSHED });
   await before.produce('a', 'b', 'c');
   await before.finish(commitOffsets(before.client, 'billing', [{ ...ORDERS, offset: 3 }]));
-  const machine = before.machines[0]!;
-  machine.kill();
-  const disk = new MemoryFileSystem({ now: () => 0 });
-  disk.copyFrom(machine.disk);
-  await disk.writeFile(`${LOG_DIR}/orders-0/${'0'.repeat(20)}.log`, intactBatches(disk, 'orders-0')[0]!.bytes());
-  await disk.remove(`${LOG_DIR}/.disk-session`);
+  const disk = await withFirstRecordOnly(before);
 
   const world = new ObservedCluster(1);
   await world.boot([1], [1], SETTINGS, new Map([[1, disk]]));
@@ -148,8 +201,7 @@ it('positions that an earlier version has stored without an epoch are rewound af
   machine.kill();
   await offline(machine.disk, `${LOG_DIR}/meta.properties`, async (disk) => {
     for (const log of ['__consumer_offsets-0', '__share_group_state-0']) {
-      const batches = intactBatches(disk, log).map((batch) => withoutSeenEpochs(batch.bytes()));
-      await disk.writeFile(`${LOG_DIR}/${log}/${'0'.repeat(20)}.log`, Buffer.concat(batches));
+      await removeTag(disk, `${LOG_DIR}/${log}`, '.log', TAGS.seenEpoch);
     }
   });
   world.start(machine);

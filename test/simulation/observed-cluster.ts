@@ -34,9 +34,10 @@ export class ObservedCluster extends BrokerCluster {
     return world;
   }
 
-  async createOrders(replicas: readonly number[]): Promise<void> {
+  async createOrders(replicas: readonly number[], settings: Readonly<Record<string, string>> = {}): Promise<void> {
+    const configs = Object.entries(settings).map(([name, value]) => ({ name, value }));
     const assignments = [{ partitionIndex: 0, brokerIds: replicas }];
-    const topics = [{ name: 'orders', numPartitions: -1, replicationFactor: -1, assignments }];
+    const topics = [{ name: 'orders', numPartitions: -1, replicationFactor: -1, assignments, configs }];
     const link = await this.finish(this.client.any());
     throwIfFailed((await this.finish(link.send(api.createTopics, { topics }))).topics[0]!);
     await this.run(100);

@@ -1,26 +1,33 @@
 /**
- * After any loss, each group reads every record that is appended later. Without a loss, nothing changes a commit.
+ * After any loss, each group reads every record that is appended later. Without a loss, nothing changes a commit. A loss
+ * lowers a position at most once, and no group stalls.
  *
- * Groups commit with and without a leader epoch, late, in transactions, ahead of the records, and as a share group.
- * Meanwhile brokers restart with wrong clocks, logs lose their ends, and the coordinator is down or misses the metadata
- * records of an election. The model learns of a loss from the leader's log end offset alone.
+ * Groups commit with the habits of real libraries: at once, late, in transactions, ahead of the records, and as a share
+ * group. Meanwhile brokers restart with wrong clocks and with empty, preallocated or torn logs, logs lose their ends, the
+ * coordinator is down or misses the metadata records of an election, and nodes load files that lack Samsa's tagged
+ * fields. The model learns of a loss from the leader's log end offset alone.
  */
 import { ACCEPT_LOSS } from '../../protocol/samsa/schema/accept-loss.ts';
+import { TAGS } from '../../protocol/samsa/tags.ts';
 import { ALTER_SHARE_GROUP_OFFSETS } from '../../protocol/schema/91-alter-share-group-offsets.ts';
+import { OffsetStore } from '../../src/broker/coordinator/group/offsets/offset-store.ts';
 import { LostOffsets } from '../../src/broker/coordinator/lost-offsets.ts';
 import { UncleanRecovery } from '../../src/broker/metadata/control/unclean-recovery.ts';
+import type { Cluster } from '../../src/client/cluster.ts';
 import { throwIfFailed } from '../../src/client/errors.ts';
-import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
 import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
+import { batch } from '../broker/log/fixture.ts';
 import { Violation } from '../broker/raft/simulation/safety.ts';
 import * as api from '../support/apis.ts';
+import { CLIENT_HABITS, type ClientHabits, type CommitEpoch } from '../support/client-habits.ts';
 import { imageOf, LOG_DIR, SOON_MS } from './broker-cluster.ts';
 import { intactBatches } from './cluster/replica-watch.ts';
 import { ObservedCluster, ORDERS } from './observed-cluster.ts';
 import { type PlantedBugs, replace } from './planted-bug.ts';
 import { offline } from './storage/damage.ts';
+import { removeTag } from './storage/without-tag.ts';
 import { TransactionalProducer } from './transactions/transactional-producer.ts';
 
 const ROUNDS = 3;
@@ -47,9 +54,39 @@ const SNAPSHOTS = {
   'metadata.max.retention.bytes': '1000',
 };
 
+const PREALLOCATED = { preallocate: 'true', 'segment.bytes': '1048576' };
+const SEGMENT = `${LOG_DIR}/orders-0/${'0'.repeat(20)}.log`;
+
 /** The groups are named after the way in which they commit. */
-const GROUPS = ['plain', 'with-epoch', 'late', 'transactional', 'ahead', 'share'] as const;
+const GROUPS = ['prompt', 'hand-built', 'late', 'transactional', 'ahead', 'share'] as const;
 type Group = (typeof GROUPS)[number];
+
+/** The application behind a group. */
+interface Application {
+  readonly softwareName: string;
+  readonly epoch: CommitEpoch;
+}
+
+const { java, librdkafka, sarama, platformatic, 'franz-go': franzGo, 'kafka-python': kafkaPython } = CLIENT_HABITS;
+const LIBRARIES: readonly ClientHabits[] = Object.values(CLIENT_HABITS);
+const CONSUMERS = LIBRARIES.map(({ softwareName, commitEpoch }) => ({ softwareName, epoch: commitEpoch }));
+const APPLICATIONS: Readonly<Record<Exclude<Group, 'share'>, readonly Application[]>> = {
+  prompt: CONSUMERS,
+  // These libraries make the application fill in the epoch, or default to 0.
+  'hand-built': [
+    ...[sarama, franzGo, kafkaPython, platformatic].map(({ softwareName }) => ({
+      softwareName,
+      epoch: 'zero' as const,
+    })),
+    { softwareName: sarama.softwareName, epoch: 'stale' },
+    { softwareName: 'unknown', epoch: 'stale' },
+  ],
+  late: CONSUMERS.filter(({ epoch }) => epoch === 'true' || epoch === 'current'),
+  transactional: LIBRARIES.map(({ softwareName, transactionalCommitEpoch: epoch }) => ({ softwareName, epoch })),
+  ahead: [{ softwareName: librdkafka.softwareName, epoch: 'none' }],
+};
+/** The libraries that validate the epoch of a fetched offset, as `compat-tests/features/groups/late-commits.test.ts` shows. */
+const VALIDATING: readonly string[] = [java.softwareName, franzGo.softwareName];
 
 /** Where a group must continue. That is a single offset, unless a loss has followed a commit ahead of the records. */
 interface Position {
@@ -69,6 +106,11 @@ class Positions extends ObservedCluster {
   readonly #committed = new Map<Group, Position>();
   /** The positions that take effect with `commit`. */
   readonly #pending = new Map<Group, { readonly position: Position; readonly commit: () => Promise<unknown> }>();
+  readonly #applications = new Map(Object.entries(APPLICATIONS).map(([group, all]) => [group, this.pick(all)!]));
+  /** The epoch that each group has last fetched. */
+  readonly #fetchedEpochs = new Map<Group, number>();
+  readonly #isPreallocated = this.isDurable && this.chance(0.2);
+  #committer: Cluster | undefined;
   #produced = 0;
   #losses = 0;
 
@@ -78,8 +120,8 @@ class Positions extends ObservedCluster {
     const link = await this.finish(this.client.any());
     const featureUpdates = [{ feature: 'eligible.leader.replicas.version', maxVersionLevel: 0, upgradeType: 2 }];
     if (this.chance(0.25)) throwIfFailed(await this.finish(link.send(api.updateFeatures, { featureUpdates })));
-    await this.createOrders(this.#replicas);
-    await this.#append();
+    await this.createOrders(this.#replicas, this.#isPreallocated ? PREALLOCATED : {});
+    if (this.chance(0.6)) await this.#append();
     this.#committed.set('share', this.#positionAt(0));
     await this.#checkShareGroup();
     if (!this.isCluster) return;
@@ -91,13 +133,15 @@ class Positions extends ObservedCluster {
   }
 
   async round(): Promise<void> {
-    await this.#append();
+    const staysEmpty = this.#produced === 0 && this.chance(0.7);
+    if (!staysEmpty) await this.#append();
     for (const group of GROUPS) if (this.chance(0.6)) await this.#advance(group);
     for (const machine of this.machines) {
       if (this.chance(0.5)) machine.clockSkewMs = this.count(-MAX_SKEW_MS, MAX_SKEW_MS);
     }
 
-    await (this.chance(0.6) ? this.#lose() : this.#restart());
+    await (!staysEmpty && this.chance(0.6) ? this.#lose() : this.#restart());
+    if (this.chance(0.25)) await this.#upgrade();
     if (this.chance(0.8)) await this.#append();
     for (const group of GROUPS) if (this.chance(0.4)) await this.#check(group);
     for (const group of GROUPS) if (this.chance(0.5)) await this.#completeCommit(group);
@@ -105,12 +149,16 @@ class Positions extends ObservedCluster {
 
   async end(): Promise<void> {
     await this.#append();
+    await this.#settle();
+    const reports = this.logged(/^warn .*(has lost at least|the group continues there)/);
+    if (this.#losses === 0 && reports.length > 0) throw new Violation(`false report: ${reports[0]}`);
+  }
+
+  async #settle(): Promise<void> {
     for (const group of GROUPS) {
       await this.#completeCommit(group);
       await this.#check(group);
     }
-    const reports = this.logged(/^warn .*(has lost at least|the group continues there)/);
-    if (this.#losses === 0 && reports.length > 0) throw new Violation(`false report: ${reports[0]}`);
   }
 
   // The workload
@@ -131,43 +179,70 @@ class Positions extends ObservedCluster {
     // A broker that does not flush cannot tell whether a commit is ahead of the records or they were lost.
     if (this.#pending.has(group) || (group === 'ahead' && !this.isDurable)) return;
     if (group === 'share' && this.chance(0.7)) return this.#checkShareGroup();
-    const offset = this.#values.length + (group === 'ahead' ? 1000 : -this.count(0, 1));
+    const offset = Math.max(0, this.#values.length + (group === 'ahead' ? 1000 : -this.count(0, 1)));
     const position = this.#positionAt(offset);
-    this.tell(`${group} is at ${offset}`);
-
-    if (group === 'transactional') {
-      const options = { transactionalId: 'id', transactionTimeoutMs: 900_000, retryTimeoutMs: SOON_MS };
-      const producer = new TransactionalProducer(this.client, { ...options, transactionVersion: 2 });
-      await this.finish(producer.init().then(() => producer.sendOffsets(group, [{ ...ORDERS, offset }])));
-      this.#pending.set(group, { position, commit: () => producer.commitOrThrow() });
+    if (group === 'share') {
+      await this.finish(this.#resetShareGroup(offset));
+      this.#committed.set(group, position);
       return;
     }
 
-    const hasEpoch = group === 'with-epoch' || group === 'late';
-    const epoch = (hasEpoch ? this.log(this.registration.leader).epochForOffset(offset - 1) : undefined) ?? -1;
-    const commit = () => (group === 'share' ? this.#resetShareGroup(offset) : this.#commit(group, offset, epoch));
-    this.#pending.set(group, { position, commit });
-    if (group !== 'late' || epoch < 0) await this.#completeCommit(group);
+    const { softwareName } = this.#applications.get(group)!;
+    const epoch = this.#epochToCommit(group, offset);
+    this.tell(`${group} (${softwareName}) is at ${offset}, with epoch ${epoch}`);
+    if (group === 'transactional') {
+      const options = { transactionalId: 'id', transactionTimeoutMs: 900_000, retryTimeoutMs: SOON_MS };
+      const producer = new TransactionalProducer(await this.#clientOf(group), { ...options, transactionVersion: 2 });
+      await this.finish(producer.init().then(() => producer.sendOffsets(group, [{ ...ORDERS, offset }], epoch)));
+      this.#pending.set(group, { position, commit: () => this.finish(producer.commitOrThrow()) });
+      return;
+    }
+
+    this.#pending.set(group, { position, commit: () => this.#commit(group, offset, epoch) });
+    // A late commit looks like a position among the new records if it has no epoch, or one that may be a placeholder.
+    const mayBePlaceholder = epoch === 0 && ![...VALIDATING, librdkafka.softwareName].includes(softwareName);
+    if (group !== 'late' || epoch < 0 || mayBePlaceholder) await this.#completeCommit(group);
+  }
+
+  #epochToCommit(group: Group, offset: number): number {
+    const { leader, leaderEpoch } = this.registration;
+    const ofRecord = this.log(leader).epochForOffset(offset - 1) ?? -1;
+    // A stale epoch goes back to a commit of another library.
+    const stale = this.#fetchedEpochs.get(group) ?? ofRecord;
+    return { true: ofRecord, current: leaderEpoch, none: -1, zero: 0, stale }[this.#applications.get(group)!.epoch];
+  }
+
+  /** A client whose connection to the coordinator has the software name of the group's library. */
+  async #clientOf(group: Group): Promise<Cluster> {
+    this.#committer ??= this.newClient({ 'bootstrap.servers': 'node1:9092' });
+    const body = { clientSoftwareName: this.#applications.get(group)!.softwareName, clientSoftwareVersion: '1' };
+    await this.finish(this.#committer.toCoordinator(group, api.apiVersions, body, throwIfFailed));
+    return this.#committer;
   }
 
   async #completeCommit(group: Group): Promise<void> {
     const pending = this.#pending.get(group);
     if (pending === undefined) return;
     this.tell(`${group} commits`);
-    await this.finish(pending.commit());
+    await pending.commit();
     this.#pending.delete(group);
     this.#committed.set(group, pending.position);
   }
 
-  #commit(groupId: string, committedOffset: number, committedLeaderEpoch: number): Promise<unknown> {
+  async #commit(groupId: Group, committedOffset: number, committedLeaderEpoch: number): Promise<void> {
     const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset, committedLeaderEpoch }] }];
     const body = { groupId, generationIdOrMemberEpoch: -1, topics };
-    return this.client.toCoordinator(
-      groupId,
-      api.offsetCommit,
-      body,
-      (response) => throwIfFailed(response.topics[0]!.partitions[0]!),
-      { maxVersion: 9 },
+    const client = await this.#clientOf(groupId);
+    await this.finish(
+      client.toCoordinator(
+        groupId,
+        api.offsetCommit,
+        body,
+        (response) => throwIfFailed(response.topics[0]!.partitions[0]!),
+        {
+          maxVersion: 9,
+        },
+      ),
     );
   }
 
@@ -187,9 +262,29 @@ class Positions extends ObservedCluster {
   async #check(group: Group): Promise<void> {
     if (group === 'share') return this.#checkShareGroup();
     if (!this.#committed.has(group)) return;
-    const options = { isStable: !this.#pending.has(group) };
-    const fetch = () => committedOffsets(this.client, group, this.chance(0.8) ? [ORDERS] : null, options);
-    this.#judge(group, (await this.finish(this.client.retrying(fetch))).get('orders-0')?.offset ?? -1);
+    const topics = this.chance(0.8) ? [{ name: 'orders', partitionIndexes: [0] }] : null;
+    const body = { groupId: group, topics, requireStable: !this.#pending.has(group) };
+    const fetching = this.client.toCoordinator(
+      group,
+      api.offsetFetch,
+      body,
+      (response) => {
+        throwIfFailed(response);
+        throwIfFailed(response.topics[0]!.partitions[0]!);
+      },
+      { maxVersion: 7, retryTimeoutMs: SOON_MS / 2 },
+    );
+    const response = await this.finish(fetching).catch((cause: unknown) => {
+      throw new Violation(`no progress: group ${group} cannot fetch its offset: ${cause}`);
+    });
+
+    const { committedOffset, committedLeaderEpoch } = response.topics[0]!.partitions[0]!;
+    this.#fetchedEpochs.set(group, committedLeaderEpoch);
+    const { softwareName, epoch } = this.#applications.get(group)!;
+    // With a false epoch, such a library rewinds itself, which is not the broker's doing.
+    const validates = VALIDATING.includes(softwareName) && epoch === 'true';
+    const end = validates ? this.log(this.registration.leader).endOffsetForEpoch(committedLeaderEpoch) : null;
+    this.#judge(group, Math.min(committedOffset, end?.endOffset ?? committedOffset));
   }
 
   async #checkShareGroup(): Promise<void> {
@@ -205,6 +300,9 @@ class Positions extends ObservedCluster {
     };
     await this.finish(work());
     const offset = this.#values.length - values.length;
+    if (values.length === 0 && offset > this.#committed.get('share')!.most) {
+      throw new Violation('no progress: the share group has received nothing');
+    }
     this.#judge('share', offset);
     if (String(values) !== String(this.#values.slice(offset))) throw new Violation(`the share group got ${values}`);
     this.#committed.set('share', this.#positionAt(this.#values.length));
@@ -227,10 +325,42 @@ class Positions extends ObservedCluster {
 
   async #restart(): Promise<void> {
     const victims = this.chance(0.5) ? this.machines : [this.pick(this.machines)!];
-    for (const machine of victims) this.crash(machine, this.isDurable && this.chance(0.7));
+    const holders = victims.filter((machine) => this.#replicas.includes(this.machines.indexOf(machine) + 1));
+    const torn = this.isDurable && !this.#isPreallocated && this.#values.length > 0 && this.chance(0.3) ? holders : [];
+    for (const machine of victims) this.crash(machine, this.isDurable && !torn.includes(machine) && this.chance(0.7));
+    for (const machine of torn) await this.#tearWrite(machine);
     await this.#untilHealed();
     const { logEndOffset } = this.log(this.registration.leader);
     if (logEndOffset !== this.#values.length) throw new Violation(`a restart has left ${logEndOffset} records`);
+  }
+
+  /** Appends the first bytes of a batch, which no producer has had acknowledged. */
+  async #tearWrite({ name, disk }: SimulatedMachine): Promise<void> {
+    this.tell(`${name} has a torn write`);
+    const torn = Buffer.from(batch(['torn']).subarray(0, this.count(9, 65)));
+    torn.writeBigInt64BE(BigInt(this.#values.length));
+    await offline(disk, `${LOG_DIR}/meta.properties`, (copy) =>
+      copy.replaceFile(SEGMENT, Buffer.concat([copy.startup.readFile(SEGMENT) ?? Buffer.alloc(0), torn])),
+    );
+  }
+
+  /**
+   * Restarts a node on the files that an earlier version or Apache Kafka would have left. Neither checks positions, so
+   * the groups are described before one of them takes over.
+   */
+  async #upgrade(): Promise<void> {
+    await this.#settle();
+    const { machine, broker } = this.chance(0.5) ? this.nodes.at(-1)! : this.pick(this.nodes)!;
+    this.tell(`${machine.name} is upgraded`);
+    await this.finish(broker.stop());
+    machine.kill();
+    await offline(machine.disk, `${LOG_DIR}/meta.properties`, async (disk) => {
+      await removeTag(disk, `${LOG_DIR}/__cluster_metadata-0`, '.checkpoint', TAGS.lossEpoch);
+      const offsets = `${LOG_DIR}/__consumer_offsets-0`;
+      if (await disk.exists(offsets)) await removeTag(disk, offsets, '.log', TAGS.seenEpoch);
+    });
+    this.start(machine);
+    await this.#untilHealed();
   }
 
   async #lose(): Promise<void> {
@@ -288,7 +418,7 @@ class Positions extends ObservedCluster {
     const copy = new MemoryFileSystem({ now: () => 0 });
     copy.copyFrom(machine.disk);
     const batches = intactBatches(machine.disk, 'orders-0').slice(0, kept);
-    await copy.writeFile(`${LOG_DIR}/orders-0/${'0'.repeat(20)}.log`, Buffer.concat(batches.map((at) => at.bytes())));
+    await copy.writeFile(SEGMENT, Buffer.concat(batches.map((at) => at.bytes())));
     await copy.remove(`${LOG_DIR}/.disk-session`);
     machine.disk.copyFrom(copy);
     this.start(machine);
@@ -339,5 +469,17 @@ export const plantedPositionBugs: PlantedBugs = {
     plant: () => replace(UncleanRecovery.prototype, 'markLossless', () => (_, records) => [...records]),
     run: runPositions,
     violation: /changed without a loss/,
+  },
+  "a position is checked against its client's epoch": {
+    plant: () =>
+      replace(OffsetStore.prototype, 'replay', (replay) => {
+        return function (this: OffsetStore, at, producerId, record) {
+          const { value } = record;
+          const seenEpoch = value !== null && value.leaderEpoch >= 0 ? value.leaderEpoch : (value?.seenEpoch ?? -1);
+          replay.call(this, at, producerId, { ...record, value: value && { ...value, seenEpoch } });
+        };
+      }),
+    run: runPositions,
+    violation: /changed without a loss|rewound too far/,
   },
 };

@@ -7,5 +7,7 @@ export const readShareGroupState = handler({
   api: READ_SHARE_GROUP_STATE,
   ...SHARE_STATE_API,
   handle: (request, _context, { shareStates }) =>
-    respondWithShareStates(request, (key, { leaderEpoch, lossEpoch }) => shareStates.read(key, leaderEpoch, lossEpoch)),
+    respondWithShareStates(request, (key, { leaderEpoch, awaitedEpoch }) =>
+      shareStates.read(key, leaderEpoch, awaitedEpoch),
+    ),
 });

@@ -70,6 +70,8 @@ export interface LoadedLog {
   readonly mayHaveGaps: boolean;
   /** Whether this startup found corruption or truncated the log, so that acknowledged records may be missing. */
   readonly hasLostRecords: boolean;
+  /** Whether records are known to be missing. A torn write or preallocated space at the end does not count. */
+  readonly lacksRecords: boolean;
   /** Whether this startup truncated intact batches, and saved them to salvage files. */
   readonly hasCutIntactBatches: boolean;
   /** The size of the oldest segments, if they are missing (see `MissingHead`). */
@@ -121,7 +123,8 @@ class LogLoader {
   #mayHaveGaps: boolean;
   #rewrittenBytes = 0;
   #wasRecovered = false;
-  #hasLostRecords = false;
+  #lacksRecords = false;
+  #hasCutEnd = false;
   #hasCutIntactBatches = false;
   /**
    * False if the leader epoch checkpoint is unusable, so that the epochs must be rebuilt from the batches. A power
@@ -204,7 +207,8 @@ class LogLoader {
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
     this.#epochs.truncateFromStart(start);
 
-    const names = this.#hasLostRecords ? this.#listNames() : this.#names;
+    const hasLostRecords = this.#lacksRecords || this.#hasCutEnd;
+    const names = hasLostRecords ? this.#listNames() : this.#names;
     const isFlushed = wasCleanlyClosed === true && !this.#wasRecovered;
     return {
       storage: this.#storage,
@@ -216,7 +220,8 @@ class LogLoader {
       producers: this.#producers,
       snapshots: this.#snapshots,
       areEpochsDirty,
-      hasLostRecords: this.#hasLostRecords,
+      hasLostRecords,
+      lacksRecords: this.#lacksRecords,
       hasCutIntactBatches: this.#hasCutIntactBatches,
       missingBytes: this.#missingBytes,
       rewrittenBytes: this.#rewrittenBytes,
@@ -442,7 +447,7 @@ class LogLoader {
   }
 
   async #recordHole(offset: number, what: string, fields: { kept?: string } = {}): Promise<void> {
-    this.#hasLostRecords = true;
+    this.#lacksRecords = true;
     await recordHole(this.#storage, offset);
     this.#logger.error({ offset, ...fields }, `records are lost from offset ${offset} on: ${what}; ${ADVICE}`);
   }
@@ -452,7 +457,7 @@ class LogLoader {
     const { highWatermark = 0 } = this.#options;
     if (logEndOffset >= this.#evidence.knownEnd && !this.#lacksLastSegment) {
       if (logEndOffset >= highWatermark) return;
-      this.#hasLostRecords = true;
+      this.#lacksRecords = true;
       const offsets = `offsets ${logEndOffset} to ${highWatermark - 1}`;
       this.#logger.warn({ logEndOffset, highWatermark }, `this replica has lost ${offsets}, which were not flushed`);
       return;
@@ -563,7 +568,7 @@ class LogLoader {
    * those records did to the producer state.
    */
   get #mayHaveCopiedHole(): boolean {
-    return this.#options.config.tiering !== null && (this.#hasLostRecords || this.#hadHoles);
+    return this.#options.config.tiering !== null && (this.#lacksRecords || this.#hasCutEnd || this.#hadHoles);
   }
 
   get #hadHoles(): boolean {
@@ -776,7 +781,7 @@ class LogLoader {
   async #cutSegmentsFrom(offset: number): Promise<void> {
     // Assume that records were lost even if this looks like an interrupted write, which cannot be distinguished from an
     // acknowledged batch whose last bytes were lost.
-    this.#hasLostRecords = true;
+    this.#hasCutEnd = true;
     for (const segment of this.#segments.values(offset)) {
       await this.#keep(segment, { position: 0, end: segment.sizeInBytes, offset: segment.baseOffset });
     }

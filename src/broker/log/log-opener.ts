@@ -38,6 +38,8 @@ export interface LogLocation {
    * directory.
    */
   readonly directory?: string;
+  /** For a new log: whether it may take the place of a lost one. */
+  readonly isReplacement?: boolean;
 }
 
 /** Receives the offset range `[from, to)` in which a reader has found a corrupt batch. */
@@ -130,6 +132,7 @@ export class LogOpener {
     const { topicPartition, topicId, home, directory = pathOf(topicPartition, home) } = location;
     const { fs } = this.#options;
     await home.forget([topicPartition]);
+    if (location.isReplacement) await home.inventory.saveReplacement(partitionName(topicPartition));
     // The journal entries of the missing log must not be replayed into this one.
     const runs = home.salvage.of({ topicId, partition: topicPartition.partition }).filter(isJournalRun);
     await home.salvage.mark(runs, isRefetched ? 'spare' : 'lost');
@@ -167,6 +170,7 @@ export class LogOpener {
       wasCleanlyClosed: home.wasCleanlyClosed,
       keptWrites: home.keptWrites,
       wasDurable: isNew || home.inventory.isDurable(partitionName(topicPartition)),
+      isReplacement: home.inventory.isReplacement(partitionName(topicPartition)),
       wasUsedByKafka: home.wasUsedByKafka,
       hasManifest: true,
       replayedOffset,

@@ -67,6 +67,8 @@ export interface LogOptions {
   readonly refusesDamage?: boolean;
   /** Whether the previous process flushed every record before it acknowledged it, whatever `config` says now. */
   readonly wasDurable?: boolean;
+  /** Whether the log may have taken the place of a lost one, so that it proves nothing while it is empty. */
+  readonly isReplacement?: boolean;
   readonly wasUsedByKafka?: boolean;
   /** Enables the log's `Manifest`. The metadata log has none, because its snapshots define what it must contain. */
   readonly hasManifest?: boolean;

@@ -63,6 +63,7 @@ export class Log {
   /** Whether startup has flushed what it rewrote, so that a new recovery point saves the next one that work. */
   readonly wasFlushedAtStartup: boolean;
   readonly #options: LogOptions;
+  readonly #lacksRecords: boolean;
   readonly #state: LogState;
   readonly #salvage: SalvageFiles;
   readonly #appender: Appender;
@@ -94,6 +95,7 @@ export class Log {
     this.topicPartition = options.topicPartition;
     this.#options = options;
     this.hasLostRecords = loaded.hasLostRecords;
+    this.#lacksRecords = loaded.lacksRecords;
     this.hasCutIntactBatches = loaded.hasCutIntactBatches;
     this.wasFlushedAtStartup = loaded.rewrittenBytes >= Math.min(LARGE_REWRITE_BYTES, options.config.segmentBytes);
 
@@ -160,6 +162,12 @@ export class Log {
   /** See `Flusher.isDurable`. */
   get isDurable(): boolean {
     return this.#state.flusher.isDurable;
+  }
+
+  /** Whether the log has flushed each record before acknowledging it, also before the last restart, and shows no loss. */
+  get hasAllAcknowledged(): boolean {
+    if (this.logEndOffset === 0 && this.#options.isReplacement) return false;
+    return this.wasDurable && this.isDurable && !this.#lacksRecords && this.damagedFrom === undefined;
   }
 
   /** See `LogOptions.wasDurable`. */

@@ -27,7 +27,7 @@ export interface LogEnd {
   readonly epochs: readonly EpochEntry[];
   /** Whether records below the end offset were lost to corruption (ADR 0043). */
   readonly isDamaged: boolean;
-  /** See `Partition.isDurableUpTo`. */
+  /** See `Log.hasAllAcknowledged`. */
   readonly isDurable: boolean;
 }
 
@@ -41,11 +41,7 @@ const EPOCH_BYTES = 12;
 const MAX_EPOCHS = 8;
 const Condition = { UNKNOWN: 0, DAMAGED: 1, DURABLE: 2 } as const;
 
-export function leaderlessLogEnds(
-  { topicsById }: MetadataImage,
-  logs: Iterable<Log>,
-  isDurableUpTo: (log: Log, endOffset: number) => boolean,
-): LogEnd[] {
+export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<Log>): LogEnd[] {
   const ends: LogEnd[] = [];
   for (const log of logs) {
     const { topicId } = log;
@@ -60,7 +56,7 @@ export function leaderlessLogEnds(
     const isDamaged = log.damagedFrom !== undefined;
     // After a graceful shutdown, the last leader is an eligible replica, unless it has started from an old copy.
     const mayBeOldCopy = log.wasCleanlyClosed && registration.isr.length === 0;
-    const isDurable = isDurableUpTo(log, endOffset) && !mayBeOldCopy;
+    const isDurable = log.hasAllAcknowledged && !mayBeOldCopy;
     ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset, epochs, isDamaged, isDurable });
   }
   return ends;

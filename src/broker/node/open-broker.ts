@@ -27,7 +27,6 @@ import { idempotencyKeysTopic, remoteMetadataTopic } from '../effective-config/c
 import type { ListenerConfigChanges } from '../handlers/context.ts';
 import { unusableConfigFindings } from '../health/unusable-configs.ts';
 import { LagMonitor } from '../lag/lag-monitor.ts';
-import type { Log } from '../log/log.ts';
 import { leaderlessLogEnds } from '../metadata/log-ends.ts';
 import { ClientMetrics } from '../metrics/client-metrics.ts';
 import { MirrorWatch } from '../mirroring/watch.ts';
@@ -267,11 +266,9 @@ function idempotencyTopic(
 }
 
 async function register({ unlessAborted }: OpenNode, parts: Parts, running: RunningParts): Promise<void> {
-  const { config, life, logs, replicas, advertisedListeners: endpoints, onlineDirs: logDirs } = parts;
+  const { config, life, logs, advertisedListeners: endpoints, onlineDirs: logDirs } = parts;
   running.add('registration', () => life.shutDown());
-  const isDurableUpTo = ({ topicPartition: { topic, partition } }: Log, endOffset: number): boolean =>
-    replicas.find(topic, partition)?.isDurableUpTo(endOffset) === true;
-  const logEnds = () => leaderlessLogEnds(parts.metadata.appliedImage(), logs.all(), isDurableUpTo);
+  const logEnds = () => leaderlessLogEnds(parts.metadata.appliedImage(), logs.all());
   const missingHeads = () =>
     [...logs.all()].flatMap(({ topicId, topicPartition: { partition }, missingHead }) =>
       missingHead === undefined ? [] : { topicId, partition, firstOffset: missingHead.to },
@@ -309,6 +306,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
   });
 
   running.add('coordinators', () => {
+    parts.positionChecks.stop();
     for (const { coordinator } of coordinators.all) coordinator.shutdown();
   });
   running.add('share partitions', () => parts.shares.stop());
@@ -319,6 +317,7 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
     parts.brokerClient.disconnectFromDeposed(delta);
     parts.topics.deleted.topicsChanged(delta.topics.values(), image);
     await brokerMetadata.apply(image, delta);
+    void coordinators.allLoaded().then(() => parts.positionChecks.topicsChanged([...delta.topics.values()]));
     followMetadata(parts.tier, delta, ports);
     parts.notifyChange();
   });

@@ -9,6 +9,7 @@ import { CoordinatorPartitions } from '../coordinator/coordinator-partitions.ts'
 import { Coordinators, type CoordinatorTopic } from '../coordinator/coordinators.ts';
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import { LostOffsets } from '../coordinator/lost-offsets.ts';
+import { PositionChecks } from '../coordinator/position-checks.ts';
 import { ClusterPersister } from '../coordinator/share/cluster-persister.ts';
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
 import type { SendToBroker } from '../coordinator/share/state-requests.ts';
@@ -63,6 +64,7 @@ export function openCoordinators(
     logger: loggers.named('samsa.broker'),
     isMirror: (topic) => view.logConfig(topic).mirror !== null,
   });
+  ports.reports.provide('incidents', () => [...ports.incidents.findings(), ...lostOffsets.findings()]);
   const optionsFor = (topic: CoordinatorTopic, name: string) => ({
     clock,
     timeBudget,
@@ -140,6 +142,12 @@ export function openCoordinators(
     { keyType: null, topic: ofScheduler, coordinator: scheduling.messageScheduler },
   ];
   const coordinators = new Coordinators(registered, loggers.named('samsa.coordinator'));
+  const positionChecks = new PositionChecks({
+    clock,
+    image,
+    logger: loggers.named('samsa.coordinator'),
+    coordinators: [groups, shareStates],
+  });
 
   /** Call this on shutdown, to abort transaction verifications and retried writes of share state. */
   const abortCoordinatorRequests = (): void => {
@@ -157,6 +165,7 @@ export function openCoordinators(
     persister,
     sharePositions: sharePositions(persister, brokerClient, image),
     coordinators,
+    positionChecks,
     transactionalWrites,
     verifications,
     abortCoordinatorRequests,

@@ -339,8 +339,7 @@ export class Partition {
    * @param endOffset where a follower's log diverges. A log that has nothing before it may be on a replaced disk.
    */
   isDurableUpTo(endOffset: number): boolean {
-    const { wasDurable, isDurable, hasLostRecords, damagedFrom } = this.log;
-    return wasDurable && isDurable && !hasLostRecords && damagedFrom === undefined && endOffset > 0;
+    return this.log.hasAllAcknowledged && !this.log.hasLostRecords && endOffset > 0;
   }
 
   /** The last epoch in the log before the current one, or −1 if there is none or the log is damaged. */

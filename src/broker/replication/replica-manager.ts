@@ -1,3 +1,4 @@
+import { NO_LEADER } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { noReplicaMessage } from '../../../protocol/produce.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -199,7 +200,7 @@ export class ReplicaManager {
   async acceptLoss(tp: TopicPartition): Promise<void> {
     const topicId = this.#image().topicsByName.get(tp.topic)?.id;
     if (topicId === undefined) return;
-    await this.#logs.getOrCreate(tp, topicId, undefined, true);
+    await this.#logs.getOrCreate(tp, topicId, undefined, 'accepted loss');
     this.#missing.delete(partitionName(tp));
     this.#onMisplaced({ topicId, partition: tp.partition, directoryId: this.#logs.directoryId(tp)! });
   }
@@ -349,7 +350,8 @@ export class ReplicaManager {
 
     try {
       const wanted = assigned === DirectoryId.UNASSIGNED ? undefined : assigned;
-      const log = await this.#logs.getOrCreate({ topic, partition }, topicId, wanted);
+      const origin = this.#hasStarted && registration.leader !== NO_LEADER ? 'assignment' : 'outage';
+      const log = await this.#logs.getOrCreate({ topic, partition }, topicId, wanted, origin);
       this.#offline.delete(name);
       const directoryId = this.#logs.directoryId({ topic, partition });
       if (directoryId !== undefined && directoryId !== assigned) this.#onMisplaced({ topicId, partition, directoryId });

@@ -53,7 +53,9 @@ class Machine {
       onDirectoryFailure: (directory) => this.failures.push(directory),
       ...options,
     });
-    return this.logs.get(TP) ?? this.logs.getOrCreate(TP, TOPIC_ID, undefined, acceptsLoss);
+    return (
+      this.logs.get(TP) ?? this.logs.getOrCreate(TP, TOPIC_ID, undefined, acceptsLoss ? 'accepted loss' : 'assignment')
+    );
   }
 
   get findings(): string[] {

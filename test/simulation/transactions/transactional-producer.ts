@@ -147,7 +147,7 @@ export class TransactionalProducer {
   }
 
   /** Commits consumer group offsets as part of the transaction. */
-  async sendOffsets(groupId: string, offsets: readonly OffsetToCommit[]): Promise<void> {
+  async sendOffsets(groupId: string, offsets: readonly OffsetToCommit[], committedLeaderEpoch = -1): Promise<void> {
     const { transactionalId, transactionVersion, retryTimeoutMs } = this.#options;
     if (transactionVersion === 1 && !this.#added.has(groupId)) {
       const body = { transactionalId, ...this.#identity, groupId };
@@ -160,7 +160,11 @@ export class TransactionalProducer {
       }
     };
     const options = { retryTimeoutMs, maxVersion: VERSIONS[transactionVersion].txnOffsetCommit };
-    const body = { transactionalId, groupId, ...this.#identity, memberId: '', topics: topicsToCommit(offsets) };
+    const topics = topicsToCommit(offsets).map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map((each) => ({ ...each, committedLeaderEpoch })),
+    }));
+    const body = { transactionalId, groupId, ...this.#identity, memberId: '', topics };
     await this.#cluster.toCoordinator(groupId, api.txnOffsetCommit, body, check, options);
   }
 

@@ -7,9 +7,10 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import type { MemberGrace } from '../../../common/platform/member-grace.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import { METADATA_VERSION } from '../../metadata/features.ts';
-import type { Change, TopicImage } from '../../metadata/image/image.ts';
+import { type Change, findPartition, type TopicImage } from '../../metadata/image/image.ts';
 import { NEW_CLUSTER_VERSION } from '../../metadata/releases.ts';
 import type { LostOffsets, Position, Rewind } from '../lost-offsets.ts';
+import { canBeChecked, checkEach } from '../position-checks.ts';
 import { Coordinator, type CoordinatorOptions } from '../runtime/coordinator.ts';
 import {
   asCoordinatorError,
@@ -329,6 +330,19 @@ export class GroupCoordinator extends Coordinator<GroupShard, GroupRecord> {
       await this.#writeIfPossible(groupId, 'rewind-offsets', (state) => rewindOffsets(state, checked));
     }
     return positions.map((position) => (checked.has(position) ? rewound(position, checked.get(position)!) : position));
+  }
+
+  /** See `PositionChecks`. */
+  async checkPositions(): Promise<void> {
+    const { image, lostOffsets } = this.#options;
+    const doubtfulOf = (state: GroupState, groupId: string, at: Offset) =>
+      fetchOffsets(state, groupId, null, NO_MEMBER, at).filter(
+        (each) => canBeChecked(findPartition(image(), each)) && lostOffsets.needsCheck({ ...each, groupId }),
+      );
+    const shards = this.runtime.peekAll(({ state }, at) =>
+      Array.from(state.offsets.groupIds(), (groupId) => ({ groupId, offsets: doubtfulOf(state, groupId, at) })),
+    );
+    await checkEach((await fulfilled(shards)).flat(), ({ groupId, offsets }) => this.checkOffsets(groupId, offsets));
   }
 
   /** Restarts the retention of a group's offsets in `topics`. */

@@ -99,6 +99,8 @@ export interface OffsetToCommit extends TopicIdPartition {
   readonly offset: number;
   /** The leader epoch that the consumer saw at this position, or −1 if it sent none. */
   readonly leaderEpoch: number;
+  /** Whether the position is checked for the losses since `leaderEpoch`, rather than only for those after the commit. */
+  readonly validatesEpoch?: boolean;
   readonly metadata: string;
 }
 

@@ -79,7 +79,7 @@ export class ClusterPersister implements Persister {
 
   async read(key: SharePartitionKey, leaderEpoch: number): Promise<ReadState> {
     const lossEpoch = this.#options.image().topicsById.get(key.topicId)?.partitions.get(key.partition)?.lossEpoch ?? -1;
-    const fields = { leaderEpoch, lossEpoch };
+    const fields = { leaderEpoch, awaitedEpoch: lossEpoch };
     const { stateEpoch, startOffset, stateBatches } = await this.#call(key, { kind: 'read', fields });
     return { stateEpoch, startOffset, stateBatches };
   }

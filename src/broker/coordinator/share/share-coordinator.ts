@@ -10,8 +10,9 @@ import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
+import type { Change, MetadataImage, PartitionRegistration, TopicImage } from '../../metadata/image/image.ts';
 import type { LostOffsets } from '../lost-offsets.ts';
+import { canBeChecked, checkEach } from '../position-checks.ts';
 import { Coordinator, type CoordinatorOptions } from '../runtime/coordinator.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter } from '../runtime/partition-writer.ts';
@@ -95,22 +96,35 @@ export class ShareCoordinator extends Coordinator<ShareShard, ShareRecord> imple
     return this.#decide('initialize-state', key, (situation) => initializeState(situation, stateEpoch, startOffset));
   }
 
-  /** @param lossEpoch the partition's loss epoch, as its leader knows it */
-  async read(key: SharePartitionKey, leaderEpoch: number, lossEpoch = -1): Promise<ReadState> {
-    await this.#checkForLoss(key, lossEpoch);
+  /** @param awaitedEpoch a leader epoch of the partition that this broker's metadata must have reached */
+  async read(key: SharePartitionKey, leaderEpoch: number, awaitedEpoch = -1): Promise<ReadState> {
+    // A read stores the leader's epoch, which would hide a loss that this broker has yet to learn of.
+    if ((this.#partitionOf(key)?.leaderEpoch ?? -1) < awaitedEpoch) {
+      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', "the share coordinator's metadata is behind the leader's");
+    }
+    await this.#checkForLoss(key);
     return this.#decide('read-state', key, (situation) => readState(situation, leaderEpoch));
   }
 
+  /** See `PositionChecks`. */
+  async checkPositions(): Promise<void> {
+    const states = (await this.summary()).flatMap((shard) => shard.states);
+    const doubtful = states.filter(({ key, seenEpoch }) => {
+      const partition = this.#partitionOf(key);
+      return canBeChecked(partition) && seenEpoch < partition!.lossEpoch;
+    });
+    await checkEach(doubtful, ({ key }) => this.#checkForLoss(key));
+  }
+
+  #partitionOf({ topicId, partition }: SharePartitionKey): PartitionRegistration | undefined {
+    return this.#options.image().topicsById.get(topicId)?.partitions.get(partition);
+  }
+
   /** Rewinds a state that is beyond the end of a log that has lost records (see `LostOffsets`). */
-  async #checkForLoss(key: SharePartitionKey, knownLossEpoch = -1): Promise<void> {
+  async #checkForLoss(key: SharePartitionKey): Promise<void> {
     const { image, lostOffsets } = this.#options;
     const topic = image().topicsById.get(key.topicId);
-    const lossEpoch = topic?.partitions.get(key.partition)?.lossEpoch ?? -1;
-    // A read stores the leader's epoch, which would hide a loss that this broker has yet to learn of.
-    if (lossEpoch < knownLossEpoch) {
-      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', "the share coordinator's metadata is behind the leader's");
-    }
-    if (topic === undefined || lossEpoch < 0) return;
+    if (topic === undefined || (this.#partitionOf(key)?.lossEpoch ?? -1) < 0) return;
 
     const stored = await this.#decide('find-state', key, (situation) => ({ records: [], response: situation.stored }));
     if (stored === undefined) return;

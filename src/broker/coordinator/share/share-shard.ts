@@ -1,3 +1,4 @@
+import { epochOfLoaded } from '../lost-offsets.ts';
 import type { Decision } from '../runtime/decision.ts';
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
 import { type Offset, TimelineMap } from '../runtime/timeline.ts';
@@ -98,14 +99,14 @@ export class ShareShard implements Shard<ShareRecord> {
     this.#ports.timers.schedule('store-missing-epochs', 0, () => this.#storeMissingEpochs(), RETRY_MS);
   }
 
-  /** Gives the current epoch to the states that were stored without one, so that they are checked after a later loss. */
+  /** Gives an epoch to the states that were stored without one, so that they are checked after a loss. */
   #storeMissingEpochs(): Decision<ShareRecord, void> {
-    const { topicsById } = this.#ports.image();
+    const image = this.#ports.image();
     const records: ShareRecord[] = [];
     for (const { key, state, seenEpoch } of this.states.values()) {
-      const partition = topicsById.get(key.topicId)?.partitions.get(key.partition);
+      const partition = image.topicsById.get(key.topicId)?.partitions.get(key.partition);
       if (seenEpoch >= 0 || partition === undefined) continue;
-      const value = { ...state, snapshotEpoch: state.snapshotEpoch + 1, seenEpoch: partition.leaderEpoch };
+      const value = { ...state, snapshotEpoch: state.snapshotEpoch + 1, seenEpoch: epochOfLoaded(image, partition) };
       records.push({ kind: 'snapshot', key, value });
     }
     return { records, response: undefined, isDivisible: true };

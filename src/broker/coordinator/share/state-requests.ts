@@ -28,7 +28,7 @@ export type SendToBroker = <Req extends Message, Res extends Message>(
 /** The per-partition part of a request. */
 export type StateCall =
   | { readonly kind: 'initialize'; readonly fields: { readonly stateEpoch: number; readonly startOffset: number } }
-  | { readonly kind: 'read'; readonly fields: { readonly leaderEpoch: number; readonly lossEpoch: number } }
+  | { readonly kind: 'read'; readonly fields: { readonly leaderEpoch: number; readonly awaitedEpoch: number } }
   | { readonly kind: 'write'; readonly fields: StateWrite }
   | { readonly kind: 'delete' | 'readSummary'; readonly fields: Record<never, never> };
 

@@ -1,3 +1,4 @@
+import { reliesOnBrokerValidation } from '../../../../protocol/client-software.ts';
 import { type ErrorName, type KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { offsetCommitRequest } from '../../../../protocol/schema/08-offset-commit.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
@@ -33,6 +34,7 @@ export function respondToCommits(
           partition: requested.partitionIndex,
           offset: requested.committedOffset,
           leaderEpoch: requested.committedLeaderEpoch,
+          validatesEpoch: reliesOnBrokerValidation(context.session, requested.committedLeaderEpoch),
           metadata: requested.committedMetadata ?? '',
         })),
       );

@@ -12,7 +12,7 @@ export type DurableLogs = 'all' | readonly string[];
 /**
  * The `.samsa-logs` file lists the logs that a log directory holds, by topic ID (ADR 0120). Writing it flushes the log
  * directory, so a listed log cannot vanish in a power failure. If one is missing, it was lost. The file also says which
- * logs are durable, because the next startup may have other settings.
+ * logs are durable, because the next startup may have other settings, and which may have replaced a lost log.
  */
 export class LogInventory {
   readonly #fs: FileSystem;
@@ -20,6 +20,7 @@ export class LogInventory {
   readonly #writes = new Mutex();
   #topicIds = new Map<string, string>();
   #durable: DurableLogs = [];
+  #replacements = new Set<string>();
   #isDirty = true;
 
   constructor(fs: FileSystem, logDir: string) {
@@ -29,11 +30,12 @@ export class LogInventory {
 
   /** Reads the file. Returns false if it is missing or corrupt. */
   load(): boolean {
-    const found = parseChecked<{ logs: Entry[]; durable?: DurableLogs }>(
+    const found = parseChecked<{ logs: Entry[]; durable?: DurableLogs; replacements?: string[] }>(
       String(this.#fs.startup.readFile(this.#path) ?? ''),
     );
     this.#topicIds = new Map(found?.logs);
     this.#durable = found?.durable ?? [];
+    this.#replacements = new Set(found?.replacements);
     this.#isDirty = found === undefined;
     return found !== undefined;
   }
@@ -62,6 +64,17 @@ export class LogInventory {
     return isChanged;
   }
 
+  isReplacement(name: string): boolean {
+    return this.#replacements.has(name);
+  }
+
+  /** Call this before creating a log that may take the place of a lost one. */
+  saveReplacement(name: string): Promise<void> {
+    this.#replacements.add(name);
+    this.#isDirty = true;
+    return this.save();
+  }
+
   /** Lists a log, once `save` is called. */
   add(name: string, topicId: string): void {
     this.#isDirty ||= !this.has(name, topicId);
@@ -71,7 +84,8 @@ export class LogInventory {
   /** Stops listing a log, once `save` is called. Returns whether it was listed. */
   delete(name: string): boolean {
     const wasListed = this.#topicIds.delete(name);
-    this.#isDirty ||= wasListed;
+    const wasReplacement = this.#replacements.delete(name);
+    this.#isDirty ||= wasListed || wasReplacement;
     return wasListed;
   }
 
@@ -79,7 +93,8 @@ export class LogInventory {
     return this.#writes.run(async () => {
       if (!this.#isDirty) return;
       this.#isDirty = false;
-      await this.#fs.replaceFile(this.#path, formatChecked({ logs: this.entries, durable: this.#durable }));
+      const content = { logs: this.entries, durable: this.#durable, replacements: [...this.#replacements] };
+      await this.#fs.replaceFile(this.#path, formatChecked(content));
     });
   }
 }

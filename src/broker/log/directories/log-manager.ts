@@ -70,6 +70,12 @@ const WRITE_BACK_INTERVAL_MS = 1000;
 const WRITE_BACK_PAUSE_MS = 50;
 
 /**
+ * Why a log is created. After an `outage` of the broker or the partition, an earlier log may have been lost, and other
+ * replicas have its records. With an `accepted loss`, the operator has given them up.
+ */
+type LogOrigin = 'assignment' | 'outage' | 'accepted loss';
+
+/**
  * Manages a broker's logs across all log directories: loads, creates and deletes them, writes the checkpoints, and runs
  * periodic tasks. Kafka's `LogManager`.
  */
@@ -270,21 +276,25 @@ export class LogManager {
 
   /**
    * @param directoryId the preferred log directory; default: any
-   * @param acceptsLoss whether the operator has given up the previous log; otherwise, another replica has its records
    * @returns rejects with INCONSISTENT_TOPIC_ID if the existing log has another topic ID, or with KAFKA_STORAGE_ERROR
    */
-  getOrCreate(tp: TopicPartition, topicId: string, directoryId?: string, acceptsLoss = false): Promise<Log> {
+  getOrCreate(
+    tp: TopicPartition,
+    topicId: string,
+    directoryId?: string,
+    origin: LogOrigin = 'assignment',
+  ): Promise<Log> {
     const name = partitionName(tp);
     return this.#changes.run(name, async () => {
       const unreadable = this.#unreadable.get(name);
       if (unreadable !== undefined) {
-        if (!acceptsLoss && [topicId, ZERO_UUID].includes(unreadable.topicId)) throw unreadable.error;
+        if (origin !== 'accepted loss' && [topicId, ZERO_UUID].includes(unreadable.topicId)) throw unreadable.error;
         // The log was given up, or belongs to a deleted topic with the same name.
         await this.#directories.orOffline(unreadable.home, () => this.#remover.setUnreadAside(unreadable));
         this.#unreadable.delete(name);
       }
       const held = this.#logs.get(name);
-      if (held === undefined) return this.#create(tp, topicId, acceptsLoss, directoryId);
+      if (held === undefined) return this.#create(tp, topicId, origin, directoryId);
       const { log } = held;
       if (log.topicId === ZERO_UUID) await log.assignTopicId(topicId);
       if (log.topicId !== topicId) {
@@ -320,7 +330,7 @@ export class LogManager {
   }
 
   /** Creates a log. If that fails in the chosen log directory, takes the directory offline and tries the next one. */
-  async #create(tp: TopicPartition, topicId: string, acceptsLoss: boolean, directoryId?: string): Promise<Log> {
+  async #create(tp: TopicPartition, topicId: string, origin: LogOrigin, directoryId?: string): Promise<Log> {
     const home = this.#closing.signal.aborted ? undefined : this.#directories.forNewLog(tp, directoryId);
     if (home === undefined) {
       throw new KafkaError(
@@ -329,7 +339,7 @@ export class LogManager {
       );
     }
     home.logCount++;
-    const location = { topicPartition: tp, topicId, home };
+    const location = { topicPartition: tp, topicId, home, isReplacement: origin !== 'assignment' };
     try {
       await this.#remover.vacate(tp, home);
       await this.#opener.checkVacant(tp, topicId, home);
@@ -338,12 +348,12 @@ export class LogManager {
       throw refusal;
     }
     try {
-      await this.#opener.make(location, !acceptsLoss);
+      await this.#opener.make(location, origin !== 'accepted loss');
     } catch (cause) {
       home.logCount--;
       const message = `cannot create ${pathOf(tp, home)}`;
       this.#directories.takeOffline(home, new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
-      return this.#create(tp, topicId, acceptsLoss);
+      return this.#create(tp, topicId, origin);
     }
     const log = await this.#opener.open(location, true);
     this.#logs.set(partitionName(tp), { log, home });

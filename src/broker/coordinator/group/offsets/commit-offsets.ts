@@ -1,7 +1,6 @@
 /** Commits offsets for group members and for consumers that use manual assignment. */
 
 import { type ErrorName, KafkaError } from '../../../../../protocol/errors.ts';
-import type { TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { LimitUsage } from '../../../../common/metrics/limits.ts';
 import { findPartition } from '../../../metadata/image/image.ts';
 import type { Committer, PartitionCheck } from '../group.ts';
@@ -53,11 +52,13 @@ function decide(
   const records: OffsetCommitRecord[] = [];
   let usage: LimitUsage | undefined;
   let added = 0;
-  const response = offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }): ErrorName => {
+  const response = offsets.map((commit): ErrorName => {
+    const { topic, topicId, partition, offset, leaderEpoch, metadata } = commit;
     // Like Kafka, count UTF-16 code units rather than bytes.
     if (metadata.length > state.config.offsetMetadataMaxBytes) return 'OFFSET_METADATA_TOO_LARGE';
     check?.(topic, topicId, partition);
-    const seenEpoch = leaderEpoch < 0 ? currentEpoch(state, { topic, partition }) : -1;
+    const currentEpoch = findPartition(state.image(), commit)?.leaderEpoch ?? -1;
+    const seenEpoch = commit.validatesEpoch ? Math.min(leaderEpoch, currentEpoch) : currentEpoch;
     const record: OffsetCommitRecord = {
       kind: 'offsetCommit',
       key: { group: groupId, topic, partition },
@@ -72,11 +73,6 @@ function decide(
   });
   state.counts.committedOffsets += records.length;
   return { records, response };
-}
-
-/** The leader epoch that a commit has seen if its client names none. */
-export function currentEpoch(state: GroupState, place: TopicPartition): number {
-  return findPartition(state.image(), place)?.leaderEpoch ?? -1;
 }
 
 /**

@@ -9,7 +9,7 @@ export interface CommittedOffset {
   readonly offset: number;
   /** The leader epoch that the consumer saw at this position, or −1 if it sent none. */
   readonly leaderEpoch: number;
-  /** The leader epoch in which the offset was valid: the consumer's, or else the coordinator's (see `LostOffsets`). */
+  /** The leader epoch in which the offset was valid, or −1 if it was stored without one (see `LostOffsets`). */
   readonly seenEpoch: number;
   readonly metadata: string;
   readonly commitTimestampMs: number;
@@ -159,7 +159,7 @@ export class OffsetStore {
     const offset = {
       offset: value.offset,
       leaderEpoch: value.leaderEpoch,
-      seenEpoch: Math.max(value.seenEpoch, value.leaderEpoch),
+      seenEpoch: value.seenEpoch,
       metadata: value.metadata,
       commitTimestampMs: value.commitTimestamp,
       expireTimestampMs: value.expireTimestamp < 0 ? null : value.expireTimestamp,
