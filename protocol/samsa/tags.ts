@@ -40,6 +40,10 @@ export const TAGS = {
   retries: 10_000,
   // ReadTrace
   fetchers: 10_000,
+  // ReadEvidence
+  stuckAt: 10_000,
+  schemaUses: 10_000,
+  schemaIdsNotFound: 10_001,
   // PartitionRecord
   formerReplicas: 10_000,
   // BrokerRegistrationChangeRecord

@@ -580,7 +580,12 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
 
   /** The latest requests since the last reset, up to 10,000, oldest first. The built-in client's are left out. */
   trace(filter: TraceFilter = {}): readonly TracedRequest[] {
-    return this.#parts.diagnostics.trace.read(readOptions('trace', filter, TRACE_OPTIONS)).requests;
+    const options = readOptions('trace', filter, TRACE_OPTIONS);
+    const { groupId } = options;
+    const fetchers = this.#healthyBrokers().flatMap(({ diagnostics }) =>
+      groupId === undefined ? [] : diagnostics.fetchers(groupId, Number.POSITIVE_INFINITY),
+    );
+    return this.#parts.diagnostics.trace.read({ ...options, fetchers }).requests;
   }
 
   /** Creates a topic. Rejects with errors such as TOPIC_ALREADY_EXISTS or INVALID_CONFIG. */

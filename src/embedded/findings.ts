@@ -33,6 +33,7 @@ export const FINAL_CODES: ReadonlySet<FindingCode> = new Set([
   'stalled-consumer',
   'slow-batch',
   'missing-codec',
+  'unknown-schema-id',
 ] as const);
 
 type Listed = Pick<ApplicationFinding, 'code' | 'status' | 'text' | 'advice' | 'commands'>;

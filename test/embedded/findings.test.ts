@@ -536,6 +536,62 @@ test.each([
   await expect(broker.assertNoFindings()).rejects.toThrow(cause);
 });
 
+describe('a consumer that keeps failing on a record with a schema ID', () => {
+  /** The two partitions have different leaders, so one of them is led by another broker than the group's coordinator. */
+  async function verdictOn(lookedUpId: number, partition: number): Promise<string> {
+    const configs = { 'http.listeners': 'http://127.0.0.1:0' };
+    await using cluster = await startCluster({ brokers: 2, configs, topics: { orders: 2 } });
+    await cluster.produce('orders', { partition, value: Buffer.from([0, 0, 0, 0, 42, 2]) });
+    const retry = { ...RETRY_QUICKLY.retry, restartOnFailure: async () => false };
+    await using _member = await consume(cluster, { ...RETRY_QUICKLY, retry }, async () => {
+      const { status } = await callOn(cluster.brokers[1]!.httpUrl, 'GET', `/schemas/ids/${lookedUpId}`);
+      throw new Error(`the registry returned ${status}`);
+    });
+    await untilLeft(cluster);
+    return await cluster.assertNoFindings().then(String, ({ message }) => message);
+  }
+
+  test.each([0, 1])(
+    'is told that the schema is missing, and is offered no skip, in partition %i',
+    async (partition) => {
+      const verdict = await verdictOn(42, partition);
+      expect(verdict).toContain(`offset 0 of orders-${partition}. That record has schema ID 42`);
+      expect(verdict).toContain('unknown-schema-id');
+      expect(verdict).not.toContain('group reset');
+    },
+  );
+
+  test('is offered a skip if the 404 was for another ID', async () => {
+    expect(await verdictOn(43, 0)).toContain('group reset');
+  });
+});
+
+test('a trace by group has the fetch of a member that came and went between two reads', async () => {
+  const configs = { 'http.listeners': 'http://127.0.0.1:0' };
+  await using cluster = await startCluster({ brokers: 2, configs, topics: { orders: 2 } });
+  await cluster.produce(
+    'orders',
+    [0, 1].map((partition) => ({ partition, value: 'x' })),
+  );
+  const read = async (cursor = '') =>
+    (await callOn(cluster.brokers[0]!.httpUrl, 'GET', `/trace?group=invoices&api=Fetch&cursor=${cursor}`)).body;
+  const { cursor } = await read();
+
+  const received = new Set<number>();
+  {
+    await using _member = await consume(
+      cluster,
+      { maxWaitTimeInMs: 100 },
+      async (each) => void received.add(each.partition),
+    );
+    await expect.poll(() => received.size).toBe(2);
+  }
+
+  const leadersIn = (requests: readonly TracedRequest[]) => new Set(requests.map(({ nodeId }) => nodeId)).size;
+  expect(leadersIn((await read(cursor)).requests)).toBe(2);
+  expect(leadersIn(cluster.trace({ groupId: 'invoices', api: 'Fetch' }))).toBe(2);
+});
+
 test("a trace by group has its members' fetches from every broker, and no others", async () => {
   const configs = { 'http.listeners': 'http://127.0.0.1:0' };
   await using cluster = await startCluster({ brokers: 2, configs, topics: { orders: 2, audit: 2 } });

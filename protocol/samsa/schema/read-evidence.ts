@@ -1,5 +1,6 @@
 import { array, bool, float64, int32, int64, string, struct } from '../../schema/table.ts';
 import type { LibraryFamily } from '../diagnostics.ts';
+import { TAGS } from '../tags.ts';
 import { NULLABLE, oneOf, samsaApi } from './define.ts';
 
 const client = struct('0+', {
@@ -11,6 +12,8 @@ const client = struct('0+', {
 
 const rewind = { offset: int64('0+'), count: int64('0+'), atMs: float64('0+'), intervalMs: float64('0+') };
 const outOfRange = { offset: int64('0+'), logStartOffset: int64('0+'), wasReading: bool('0+'), atMs: float64('0+') };
+const position = { topic: string('0+'), partition: int32('0+'), offset: int64('0+') };
+const schemaUse = { ...position, recordOffset: int64('0+'), schemaId: int32('0+') };
 const producer = { client, transactionalId: string('0+'), isConnected: bool('0+') };
 const transaction = { sinceMs: float64('0+'), isHanging: bool('0+'), producer: struct('0+', producer, NULLABLE) };
 
@@ -24,6 +27,8 @@ export const READ_EVIDENCE = samsaApi({
   request: {
     topics: array('0+', 'string', { entityType: 'topicName' }),
     clientIds: array('0+', 'string'),
+    /** The positions that consumers do not get past. See `SchemaEvidence`. */
+    stuckAt: array('0+', position, { tagged: '0+', tag: TAGS.stuckAt, ignorable: true }),
   },
   response: {
     nowMs: float64('0+'),
@@ -65,5 +70,7 @@ export const READ_EVIDENCE = samsaApi({
     }),
     clientIds: array('0+', 'string'),
     groupClientIds: array('0+', 'string'),
+    schemaUses: array('0+', schemaUse, { tagged: '0+', tag: TAGS.schemaUses, ignorable: true }),
+    schemaIdsNotFound: array('0+', 'int32', { tagged: '0+', tag: TAGS.schemaIdsNotFound, ignorable: true }),
   },
 });

@@ -58,9 +58,11 @@ const tracedRequest = {
 
 const fetcher = { clientId: string('0+'), host: string('0+'), topic: string('0+') };
 
+/** A member of a group with one topic that it reads. A Fetch request names no group, so it is matched by these. */
+export type GroupFetcher = StructOut<typeof fetcher>;
+
 export interface BrokerTraceFilter extends TraceFilter {
-  /** The members of `groupId` with each topic that they read. A Fetch request names no group, so it is matched by these. */
-  readonly fetchers?: readonly StructOut<typeof fetcher>[] | undefined;
+  readonly fetchers?: readonly GroupFetcher[] | undefined;
 }
 
 /** Reads the requests that the receiving broker has traced, and keeps it tracing. See `TraceFilter` and `TracePage`. */
@@ -81,6 +83,8 @@ export const READ_TRACE = samsaApi({
     requests: array('0+', tracedRequest),
     next: int64('0+'),
     hasGaps: bool('0+'),
+    /** If `after` is −1: the members of `groupId` that this broker knows, including those that have just left. */
+    fetchers: array('0+', fetcher, { tagged: '0+', tag: TAGS.fetchers, ignorable: true }),
   },
 });
 

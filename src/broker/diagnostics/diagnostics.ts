@@ -10,14 +10,14 @@ import { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.ts';
 import { DESCRIBE_REBALANCES } from '../../../protocol/samsa/schema/describe-rebalances.ts';
 import { DESCRIBE_TRAFFIC } from '../../../protocol/samsa/schema/describe-traffic.ts';
 import { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
-import { type BrokerTraceFilter, READ_TRACE } from '../../../protocol/samsa/schema/read-trace.ts';
+import { type BrokerTraceFilter, type GroupFetcher, READ_TRACE } from '../../../protocol/samsa/schema/read-trace.ts';
 import { PRODUCE } from '../../../protocol/schema/00-produce.ts';
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';
 import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
-import { type Message, versionRange } from '../../../protocol/schema/table.ts';
+import { type Decoded, type Message, versionRange } from '../../../protocol/schema/table.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { type Connection, isLocal } from '../../common/net/connection.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -35,16 +35,18 @@ import { isRoutine } from './collectors/writes.ts';
 import { DeadMembers } from './dead-members.ts';
 import { detect } from './detectors/detect.ts';
 import type { Detection } from './detectors/detector.ts';
+import { suspectedRecords, withMissingSchema } from './detectors/schema-ids.ts';
 import type { UnmetNeed } from './evidence.ts';
 import { FindingLog } from './finding-log.ts';
 import { gather } from './gather.ts';
 import { evidenceToWire } from './leader-evidence.ts';
 import { LeaderQueries } from './leader-queries.ts';
 import { ownEvidence } from './led-partitions.ts';
+import { MissingSchemas } from './missing-schemas.ts';
 import type { DiagnosticsPorts } from './ports.ts';
 import { withTimeout } from './rebalance-causes.ts';
 import type { TraceLog } from './trace.ts';
-import { Tracer } from './tracer.ts';
+import { LEASE_MS, Tracer } from './tracer.ts';
 
 const { READ } = AclOperation;
 
@@ -93,6 +95,7 @@ export class Diagnostics implements RequestObserver {
   readonly #sources: Sources;
   readonly #leaders: LeaderQueries;
   readonly #tracer: Tracer;
+  readonly #missingSchemas: MissingSchemas;
   readonly #log: FindingLog;
   readonly #created: CreatedTopics;
   readonly #needs: TestDiagnostics['needs'];
@@ -118,6 +121,7 @@ export class Diagnostics implements RequestObserver {
     this.#created = tests?.created ?? new CreatedTopics();
     this.#needs = tests?.needs;
     this.#tracer = new Tracer(ports, tests?.trace);
+    this.#missingSchemas = new MissingSchemas(ports);
     this.#collectors = new Collectors(ports, (member) => {
       if (!this.#isClosed) this.#deadMembers?.disconnected(member);
     });
@@ -256,7 +260,12 @@ export class Diagnostics implements RequestObserver {
   async #detect(isFinal: boolean): Promise<Detection[]> {
     if (this.#ports.config.samsaDiagnostics === 'off') return [];
     const evidence = await gather(this.#sources, this.#leaders, isFinal, this.#created.names);
-    return detect({ ...evidence, unmetNeeds: this.#needs?.all(isFinal) });
+    const found = detect({ ...evidence, unmetNeeds: this.#needs?.all(isFinal) });
+
+    const suspects = suspectedRecords(found);
+    if (suspects.length === 0) return found;
+    const schemas = await this.#missingSchemas.gather(suspects);
+    return found.map((finding) => withMissingSchema(finding, schemas));
   }
 
   async #recent(maxAgeMs: number): Promise<readonly ApplicationFinding[]> {
@@ -289,12 +298,23 @@ export class Diagnostics implements RequestObserver {
     return this.#tracer.read(filter);
   }
 
+  /** The members that a group has had within the time that a trace may go unread, or else within `withinMs`. */
+  fetchers(groupId: string, withinMs = LEASE_MS): GroupFetcher[] {
+    return this.#collectors.members.fetchers(groupId, this.#ports.clock.monotonic() - withinMs);
+  }
+
   explainRebalance(groupId: string, last: Rebalances['last']): Rebalances['last'] {
     return withTimeout(last, this.#collectors.members.group(groupId)?.members.get(last.memberId ?? ''));
   }
 
-  evidence(topics: readonly string[], clientIds: readonly string[]) {
-    return evidenceToWire(ownEvidence(this.#sources, topics, clientIds));
+  async evidence({ topics, clientIds, stuckAt }: Decoded<(typeof READ_EVIDENCE)[0]>) {
+    const schemas = await this.#missingSchemas.own(stuckAt);
+    return { ...evidenceToWire(ownEvidence(this.#sources, topics, clientIds)), ...schemas };
+  }
+
+  /** Called when a client has asked this broker's schema registry for a schema by its ID. */
+  schemaLookedUp(schemaId: number, isFound: boolean): void {
+    this.#missingSchemas.lookedUp(schemaId, isFound);
   }
 
   /** Forgets all evidence, for a test broker's reset. */
@@ -302,6 +322,7 @@ export class Diagnostics implements RequestObserver {
     this.#resets++;
     this.#latest = undefined;
     this.#collectors.reset();
+    this.#missingSchemas.reset();
     this.#needs?.clear();
     this.#log.clear();
   }

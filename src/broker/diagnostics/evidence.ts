@@ -288,6 +288,18 @@ export interface Evidence {
     | undefined;
 }
 
+/** Whether the records at which consumers are stuck need schemas that the registry has failed to find. */
+export interface SchemaEvidence {
+  /** For each position, the schema IDs of the next records, each with the first record that has it. */
+  readonly schemaUses: readonly (TopicPartition & {
+    readonly offset: number;
+    readonly recordOffset: number;
+    readonly schemaId: number;
+  })[];
+  /** The IDs for which the registry has recently returned 404. */
+  readonly schemaIdsNotFound: readonly number[];
+}
+
 /** How long an event remains a finding after it last happened. */
 export const RECENT_MS = 60_000;
 /** A transient error that has not come again for this long has passed. */

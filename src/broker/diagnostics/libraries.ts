@@ -187,6 +187,12 @@ export function nameOf({ clientId, library }: Sender): string {
   return library === null || library === id ? id : `${id} (${library})`;
 }
 
+/** The `host` of a `Sender` at this address. */
+export function hostOf(address: string): string {
+  const ip = address.replace(/^\//, '');
+  return ip.startsWith('127.') || ip === '0:0:0:0:0:0:0:1' ? 'localhost' : ip;
+}
+
 export function isSameClient(a: Pick<Sender, 'clientId' | 'host'>, b: Pick<Sender, 'clientId' | 'host'>): boolean {
   return a.clientId === b.clientId && a.host === b.host;
 }

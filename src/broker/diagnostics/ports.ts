@@ -12,7 +12,7 @@ import type { Authorizer } from '../security/authorizer.ts';
 import type { SharePartitions } from '../share/share-partitions.ts';
 
 /** The parts of the broker that diagnostics depend on. All are read-only, except for `groups.leave`. */
-export interface DiagnosticsPorts extends Pick<BrokerPorts, 'config' | 'timeBudget' | 'loggers'> {
+export interface DiagnosticsPorts extends Pick<BrokerPorts, 'config' | 'timeBudget' | 'loggers' | 'buffers'> {
   /** Real time, even in tests that advance the broker's clock: clients do not experience that jump. */
   readonly clock: Clock;
   readonly authorizer: Authorizer | null;

@@ -8,6 +8,7 @@ import { inVersions } from '../../../protocol/schema/table.ts';
 import { copyBytes, copyString } from '../../../protocol/wire/copy.ts';
 import { Ring } from '../../common/collections/ring.ts';
 import type { ObservedRequest } from '../dispatch/observation.ts';
+import { hostOf } from './libraries.ts';
 
 const MAX_REQUESTS = 10_000;
 const MAX_BYTES = 8 * 1024 * 1024;
@@ -122,7 +123,7 @@ function isFetchOfGroup({ api, client, topics }: RequestSummary, { fetchers = []
   // An incremental fetch that returns nothing names no topic.
   const reads = (topic: string): boolean => topics.length === 0 || topics.includes(topic);
   return fetchers.some(
-    ({ clientId, host, topic }) => clientId === client.clientId && host === client.host && reads(topic),
+    ({ clientId, host, topic }) => clientId === client.clientId && hostOf(host) === hostOf(client.host) && reads(topic),
   );
 }
 

@@ -5,7 +5,7 @@ import type { Rebalances } from '../../../protocol/samsa/rebalances.ts';
 import type { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.ts';
 import type { DESCRIBE_TRAFFIC } from '../../../protocol/samsa/schema/describe-traffic.ts';
 import type { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
-import type { BrokerTraceFilter } from '../../../protocol/samsa/schema/read-trace.ts';
+import type { BrokerTraceFilter, GroupFetcher } from '../../../protocol/samsa/schema/read-trace.ts';
 import type { PUSH_TELEMETRY } from '../../../protocol/schema/72-push-telemetry.ts';
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -238,8 +238,9 @@ export interface BrokerContext extends ControllerContext {
     recentFindings(): Promise<readonly ApplicationFinding[]>;
     clients(): readonly ConnectedClient[];
     trace(filter: BrokerTraceFilter): TracePage;
+    fetchers(groupId: string): readonly GroupFetcher[];
     explainRebalance(groupId: string, last: Rebalances['last']): Rebalances['last'];
-    evidence(topics: readonly string[], clientIds: readonly string[]): Encodable<(typeof READ_EVIDENCE)[1]>;
+    evidence(request: Decoded<(typeof READ_EVIDENCE)[0]>): Promise<Encodable<(typeof READ_EVIDENCE)[1]>>;
   };
   /** Implemented by `LagMonitor`. */
   readonly lag: {

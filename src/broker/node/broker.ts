@@ -36,7 +36,10 @@ export class Broker extends RunningNode {
   readonly quotas: Pick<Quotas, 'usage' | 'connectionThrottleMs'>;
   /** The partitions on this broker. */
   readonly replicas: ReplicaManager;
-  readonly diagnostics: Pick<Diagnostics, 'findings' | 'suspicions' | 'clients' | 'reset'>;
+  readonly diagnostics: Pick<
+    Diagnostics,
+    'findings' | 'suspicions' | 'clients' | 'fetchers' | 'schemaLookedUp' | 'reset'
+  >;
   readonly idempotencyTopic: IdempotencyTopic;
   readonly limits: Limits;
   readonly #opened: OpenBroker;

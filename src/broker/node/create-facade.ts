@@ -56,6 +56,7 @@ export function createFacade(node: Broker | ControllerNode, config: BrokerConfig
     watchActivity: () => node.watchActivity(),
     report: (name, read) => node.report(name, read),
     watchLimit: (name, read) => node.limits.watch(name, read),
+    schemaLookedUp: (schemaId, isFound) => node.diagnostics.schemaLookedUp(schemaId, isFound),
     levelsOfRelease,
   };
 }

@@ -107,6 +107,8 @@ export interface BrokerFacade extends NodeFacade {
   report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void;
   /** Reports the usage of a limit in the metrics and in health checks. */
   readonly watchLimit: Limits['watch'];
+  /** Reports a client's lookup of a schema by its ID, because a failed one explains why a consumer is stuck. */
+  schemaLookedUp(schemaId: number, isFound: boolean): void;
   /** The feature levels of a Kafka release. Throws if the release is unknown. */
   levelsOfRelease(release: string): Map<string, number>;
 }

@@ -11,7 +11,7 @@ import {
 } from '../../../protocol/samsa/diagnostics.ts';
 import { DESCRIBE_CLIENTS } from '../../../protocol/samsa/schema/describe-clients.ts';
 import { DESCRIBE_FINDINGS, findingFromWire } from '../../../protocol/samsa/schema/describe-findings.ts';
-import { type BrokerTraceFilter, READ_TRACE, tracedFromWire } from '../../../protocol/samsa/schema/read-trace.ts';
+import { type GroupFetcher, READ_TRACE, tracedFromWire } from '../../../protocol/samsa/schema/read-trace.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
 import { findGroupOnce } from '../groups/groups.ts';
@@ -58,45 +58,59 @@ export async function readTrace(cluster: Cluster, filter: TraceFilter, cursor = 
   const positions = new Map<number, number>();
   for (const [, id, sequence] of cursor.matchAll(/\b(\d+):(\d+)/g)) positions.set(Number(id), Number(sequence));
   const { groupId } = filter;
-  const fetchers = groupId === undefined ? [] : await fetchersOf(cluster, groupId);
   const isOwnLookup = ({ api, client }: TracedRequest): boolean =>
     groupId !== undefined && client.clientId === cluster.config.clientId && GROUP_LOOKUPS.test(api);
 
-  const pages = await askAll(cluster, (id) =>
-    sendIfSupported(cluster, id, READ_TRACE, { ...filter, fetchers, after: positions.get(id) }),
-  );
-  for (const { id, report } of pages) positions.set(id, report.next);
+  const { ends, fetchers } = groupId === undefined ? {} : await fetchersOf(cluster, { ...filter, groupId });
+  const read = (id: number) =>
+    sendIfSupported(cluster, id, READ_TRACE, { ...filter, fetchers, after: positions.get(id) });
+  const pages = await askAll(cluster, read, ends?.keys());
+
+  const requests: TracedRequest[] = [];
+  for (const { id, report } of pages) {
+    const next = Math.min(report.next, ends?.get(id) ?? report.next);
+    positions.set(id, next);
+    requests.push(...report.requests.filter(({ sequence }) => sequence <= next).map(tracedFromWire));
+  }
   return {
-    requests: pages
-      .flatMap(({ report }) => report.requests.map(tracedFromWire))
-      .filter((request) => !isOwnLookup(request))
-      .sort((a, b) => a.timestampMs - b.timestampMs),
+    requests: requests.filter((request) => !isOwnLookup(request)).sort((a, b) => a.timestampMs - b.timestampMs),
     cursor: Array.from(positions, (position) => position.join(':')).join(),
     hasGaps: pages.some(({ report }) => report.hasGaps),
   };
 }
 
-/** Only the group's coordinator knows its members, but they fetch from every broker. Empty if it cannot tell. */
-async function fetchersOf(cluster: Cluster, groupId: string) {
-  const fetchers = new Map<string, NonNullable<BrokerTraceFilter['fetchers']>[number]>();
-  const finding = findGroupOnce(cluster, groupId).then(({ members }) => {
+/**
+ * Only the group's coordinator knows its members, but they fetch from every broker. `ends` has the last sequence number
+ * of each broker from before the members were listed. Later requests may come from a member that is not in the list.
+ */
+async function fetchersOf(cluster: Cluster, filter: TraceFilter & { readonly groupId: string }) {
+  const starts = await askAll(cluster, (id) => sendIfSupported(cluster, id, READ_TRACE, filter));
+  const all: GroupFetcher[] = starts.flatMap(({ report }) => report.fetchers);
+
+  const finding = findGroupOnce(cluster, filter.groupId).then(({ members }) => {
     for (const { clientId, host, topics, partitions } of members) {
       for (const topic of [...topics, ...partitions.map((each) => each.topic)]) {
-        fetchers.set(`${host} ${topic} ${clientId}`, { clientId, host: host.replace(/^\//, ''), topic });
+        all.push({ clientId, host: host.replace(/^\//, ''), topic });
       }
     }
   });
   await waitAtMost(cluster.ports.clock, MEMBERS_TIMEOUT_MS, Promise.allSettled([finding]));
-  return [...fetchers.values()];
+
+  const distinct = new Map(all.map((each) => [`${each.host} ${each.topic} ${each.clientId}`, each]));
+  return { ends: new Map(starts.map(({ id, report }) => [id, report.next])), fetchers: [...distinct.values()] };
 }
 
 /** Skips brokers that do not respond. Rejects if none does. */
-async function askAll<Result>(cluster: Cluster, ask: (id: number) => Promise<Result | null>) {
+async function askAll<Result>(
+  cluster: Cluster,
+  ask: (id: number) => Promise<Result | null>,
+  brokers?: Iterable<number>,
+) {
   let failure: unknown = new KafkaError(
     'UNSUPPORTED_VERSION',
     'no broker reports its clients: that needs Samsa, with samsa.diagnostics set to basic or full',
   );
-  const responses = await fromBrokers(cluster, { timeoutMs: TIMEOUT_MS }, (id) =>
+  const responses = await fromBrokers(cluster, { timeoutMs: TIMEOUT_MS, brokers }, (id) =>
     ask(id).catch((thrown) => {
       failure = thrown;
       return null;

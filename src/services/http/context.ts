@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import type { ServiceConfig } from '../../broker/node/facade.ts';
+import type { BrokerFacade, ServiceConfig } from '../../broker/node/facade.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import type { SystemTopics } from '../../common/config/system-topics.ts';
@@ -87,6 +87,7 @@ export interface HttpContext {
   checkMayUseConsumer(request: FastifyRequest, address: string): void;
   /** Returns this broker's schema registry, loading it on first use. */
   schemaRegistry(): Promise<SchemaRegistry>;
+  readonly schemaLookedUp: BrokerFacade['schemaLookedUp'];
   /** Returns a new codec that acts as the request's user. */
   codecOf(request: FastifyRequest): Promise<RecordCodec>;
   /** Registers a callback that runs, and is awaited, when the broker is reset. */

@@ -69,6 +69,26 @@ async function form(client: RawClient, groupId: string, topics: string[], partit
   return { memberId, generationIdOrMemberEpoch: generationId };
 }
 
+test("a group's trace has a new member's first fetch, and reports a gap only if it has lost a member's", async () => {
+  const { client, connect } = await start();
+  const reader = await connect();
+  const read = (after: number, clientId: string) => {
+    const fetchers = [{ clientId, host: '127.0.0.1', topic: 'orders' }];
+    return reader.request(READ_TRACE, 0, { groupId: 'billing', api: 'Fetch', after, fetchers });
+  };
+  const { next } = await readTrace(reader, { groupId: 'billing', api: 'Fetch' });
+  await fetchOrders(client, 0);
+  expect((await read(next, 'other')).requests).toEqual([]);
+  const page = await read(next, 'raw');
+  expect(page).toMatchObject({ requests: [{ api: 'Fetch' }], hasGaps: false });
+
+  await read(page.next, 'other');
+  await Promise.all(Array.from({ length: 501 }, () => fetchOrders(client, 0)));
+  expect(await read(page.next, 'other')).toMatchObject({ requests: [], hasGaps: false });
+  await fetchOrders(client, 0);
+  expect(await read(page.next, 'raw')).toMatchObject({ hasGaps: true });
+});
+
 test('a client that keeps creating producers is named, unless it pauses', async () => {
   const { client, clock, connect } = await start();
   const create = async (count: number, clientId: string) => {

@@ -6,7 +6,7 @@ import { type Principal, principalName } from '../../../common/security/principa
 import type { ObservedRequest } from '../../dispatch/observation.ts';
 import { isRoutineError } from '../error-codes.ts';
 import { RECENT_MS } from '../evidence.ts';
-import { libraryOf, type Sender } from '../libraries.ts';
+import { hostOf, libraryOf, type Sender } from '../libraries.ts';
 import { MAX_NAME_CHARS, recent, shortened } from './recent.ts';
 
 const MAX_DEPARTED = 500;
@@ -239,8 +239,6 @@ export function senderOf(
   address: string,
   { softwareName, softwareVersion } = { softwareName: 'unknown', softwareVersion: '' },
 ): Sender {
-  const ip = address.replace(/^\//, '');
-  const host = ip.startsWith('127.') || ip === '0:0:0:0:0:0:0:1' ? 'localhost' : ip;
   const id = shortened(clientId);
-  return { clientId: id, host, ...libraryOf(softwareName, softwareVersion, id) };
+  return { clientId: id, host: hostOf(address), ...libraryOf(softwareName, softwareVersion, id) };
 }

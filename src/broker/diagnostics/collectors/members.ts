@@ -1,6 +1,7 @@
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../protocol/constants.ts';
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
+import type { GroupFetcher } from '../../../../protocol/samsa/schema/read-trace.ts';
 import { OFFSET_COMMIT } from '../../../../protocol/schema/08-offset-commit.ts';
 import { OFFSET_FETCH } from '../../../../protocol/schema/09-offset-fetch.ts';
 import { JOIN_GROUP } from '../../../../protocol/schema/11-join-group.ts';
@@ -23,6 +24,7 @@ const MAX_STARTS = 20_000;
 const MAX_ENDED = 16;
 const MAX_STARTED = 64;
 const MAX_GROUPS_PER_LINK = 16;
+const MAX_TOPICS_PER_MEMBER = 50;
 /** Larger subscriptions are not decoded. */
 const MAX_SUBSCRIPTION_BYTES = 8192;
 /** The default `auto.commit.interval.ms`, and a second for timers: how far a commit can be from the last poll. */
@@ -52,6 +54,8 @@ export interface Member extends Membership {
   previousTimeout: Timeout | null;
   /** Some of the partitions that it was last assigned. */
   started: readonly TopicPartition[];
+  /** Some of the topics that it has subscribed to or been assigned. */
+  readonly topics: Set<string>;
   /** Hashes of its last three subscriptions, newest first. */
   subscriptions: readonly number[];
 }
@@ -89,6 +93,14 @@ export class MemberCollector {
       }
     }
     return false;
+  }
+
+  /** The members that a group has had since `sinceMs`, with their topics. */
+  fetchers(groupId: string, sinceMs: number): GroupFetcher[] {
+    const members = [...(this.group(groupId)?.members.values() ?? [])];
+    return members
+      .filter(({ endedMs }) => endedMs === null || endedMs >= sinceMs)
+      .flatMap(({ client: { clientId, host }, topics }) => Array.from(topics, (topic) => ({ clientId, host, topic })));
   }
 
   /** The client IDs of current and recent members. */
@@ -255,6 +267,10 @@ export class MemberCollector {
     const valid = partitions.filter(({ topic }) => topic.length <= MAX_NAME_CHARS);
     member.group.started = valid.slice(0, MAX_STARTED).map(({ topic, partition }) => ({ topic, partition }));
     member.started = member.group.started.slice(0, 4);
+    addTopics(
+      member,
+      valid.map(({ topic }) => topic),
+    );
 
     for (const partition of valid) {
       const key = startKey(member.group.groupId, partition);
@@ -321,12 +337,19 @@ function subscribed(member: Member, topics: readonly string[], atMs: number): vo
   const hash = topics.reduce((sum, topic) => sum ^ javaStringHash(topic), topics.length);
   const [current, previous, oldest] = member.subscriptions;
   if (hash === current) return;
+  addTopics(member, topics);
 
   const { group, client } = member;
   // A pattern subscription also returns to an earlier state whenever a temporary topic is deleted.
   const isAlternating = hash === previous && current === oldest;
   if (isAlternating) group.flaps = [...group.flaps.slice(-MAX_ENDED), { client, atMs }];
   member.subscriptions = [hash, ...member.subscriptions.slice(0, 2)];
+}
+
+function addTopics({ topics }: Member, names: readonly string[]): void {
+  for (const name of names) {
+    if (topics.size < MAX_TOPICS_PER_MEMBER && name.length <= MAX_NAME_CHARS) topics.add(name);
+  }
 }
 
 function newGroup(groupId: string, nowMs: number): TrackedGroup {
@@ -364,6 +387,7 @@ function newMember(group: TrackedGroup, memberId: string, link: Link, nowMs: num
     timeout: null,
     previousTimeout: null,
     started: [],
+    topics: new Set(),
     subscriptions: [],
   };
 }

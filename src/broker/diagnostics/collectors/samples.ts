@@ -125,8 +125,12 @@ function firstRecords(batch: BatchView): Record[] {
 
 /** The ID in Confluent's wire format, null if the value has none, or undefined if that cannot be known. */
 function schemaIdOf({ value, headers }: Record): number | null | undefined {
+  return headers.some(({ key }) => SCHEMA_HEADER.test(key)) ? undefined : schemaIdIn(value);
+}
+
+/** Like `schemaIdOf`, for a key or a value by itself. */
+export function schemaIdIn(value: Buffer | null): number | null | undefined {
   if (value === null || value.length === 0) return undefined;
-  if (headers.some(({ key }) => SCHEMA_HEADER.test(key))) return undefined;
 
   const magic = value[0];
   const hasGuid = magic === 1 && value.length >= 17;

@@ -9,8 +9,8 @@ export const readEvidence = handler({
   api: READ_EVIDENCE,
   access: { cluster: 'CLUSTER_ACTION' },
 
-  async handle({ topics, clientIds }, context, broker) {
+  async handle(request, context, broker) {
     if (!(await context.whenResponseIsNext())) return null;
-    return diagnosticsOf(broker).evidence(topics, clientIds);
+    return diagnosticsOf(broker).evidence(request);
   },
 });

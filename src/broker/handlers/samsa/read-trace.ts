@@ -21,6 +21,7 @@ export const readTrace = handler({
       skipsIdle,
       after: after < 0 ? undefined : after,
     });
-    return { ...page, requests: page.requests.map(tracedToWire) };
+    const members = groupId !== null && after < 0 ? broker.diagnostics.fetchers(groupId) : [];
+    return { ...page, requests: page.requests.map(tracedToWire), fetchers: members };
   },
 });

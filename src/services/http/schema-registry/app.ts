@@ -67,7 +67,7 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
     route('GET /v1/metadata/version', () => ({ version: packageJson.version, commitId: 'Unknown' }));
 
     subjectRoutes(route);
-    schemaRoutes(route);
+    schemaRoutes(route, context);
     settingRoutes(route);
   });
 

@@ -1,4 +1,5 @@
 /** Routes under `/schemas` and `/contexts`. */
+
 import { rulesOf } from '../../../client/schemas/schema-content.ts';
 import { deleteContext } from '../../schema-registry/deletions.ts';
 import { RegistryError } from '../../schema-registry/errors.ts';
@@ -7,23 +8,25 @@ import type { SchemaVersion } from '../../schema-registry/store/records.ts';
 import type { RegistryState } from '../../schema-registry/store/state.ts';
 import { contextOf, prefixMatcher, splitSubject } from '../../schema-registry/subjects.ts';
 import { SCHEMA_TYPES } from '../../schema-registry/tasks.ts';
+import type { HttpContext } from '../context.ts';
 import { type AddRoute, type Call, shownVersion } from './call.ts';
 import { prefixOf } from './subjects.ts';
 
 /** A list is serialized one item per step, and an item has all the aliases of its subject. */
 const MAX_ALIAS_CHARS = 4 * 1024 * 1024;
 
-export function schemaRoutes(route: AddRoute): void {
+export function schemaRoutes(route: AddRoute, { schemaLookedUp }: Pick<HttpContext, 'schemaLookedUp'>): void {
+  const byId = (call: Call) => schemaOf(call, (isFound) => schemaLookedUp(Number(call.param('id')), isFound));
   route('GET /schemas', listSchemas);
   route('GET /schemas/types', () => SCHEMA_TYPES);
-  route('GET /schemas/ids/:id', schemaOf);
-  route('GET /schemas/ids/:id/schema', async (call) => Buffer.from((await schemaOf(call)).schema));
+  route('GET /schemas/ids/:id', byId);
+  route('GET /schemas/ids/:id/schema', async (call) => Buffer.from((await byId(call)).schema));
   route('GET /schemas/ids/:id/subjects', (call) => {
     const listed = new Set<string>();
     return usesOf(call, ({ subject }) => (listed.size < listed.add(subject).size ? subject : undefined));
   });
   route('GET /schemas/ids/:id/versions', (call) => usesOf(call, ({ subject, version }) => ({ subject, version })));
-  route('GET /schemas/guids/:guid', schemaOf);
+  route('GET /schemas/guids/:guid', (call) => schemaOf(call));
   route('GET /schemas/guids/:guid/ids', async (call) => {
     const ids = new Map(found(call, await call.read()).map(({ subject, id }) => [contextOf(subject), id]));
     return [...ids].map(([context, id]) => ({ context, id }));
@@ -73,10 +76,11 @@ function found(call: Call, state: RegistryState): readonly SchemaVersion[] {
   throw new RegistryError('SCHEMA_NOT_FOUND', `Schema ${call.param('id') || call.param('guid')} not found`);
 }
 
-async function schemaOf(call: Call) {
+async function schemaOf(call: Call, onLookup?: (isFound: boolean) => void) {
   // A schema ID always refers to the same schema, so stale state is acceptable. This keeps consumers working while the
   // `_schemas` topic has no leader.
   const state = await call.read((older) => matching(call, older).length > 0);
+  onLookup?.(matching(call, state).length > 0);
   const all = found(call, state);
   const subject = call.query('subject');
   const { name } = splitSubject(subject ?? '');

@@ -274,6 +274,9 @@ function createContext(parts: Parts): HttpContext {
     newMemoryOf: (request) => new MessageMemory(messages, poolClientOf(request), clock),
     ...accessChecks(broker, (request) => authentication.loginOf(request)),
     schemaRegistry: async () => (await openRegistry()).load(),
+    schemaLookedUp(schemaId, isFound) {
+      if (isBroker(broker)) broker.schemaLookedUp(schemaId, isFound);
+    },
     async codecOf(request) {
       const options = { task: { owner: poolClientOf(request) }, timeoutMs: DECODE_TIMEOUT_MS, toleratesDenial: true };
       return (await openRegistry()).codec(clientOf(request).cluster, options);
