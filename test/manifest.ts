@@ -1039,12 +1039,19 @@ const features: Suites = {
 
 const diagnostics: Suites = {
   lag: {
-    does: "slow consumers in three libraries fall behind; lag agrees with Kafka's tools and reaches a real Prometheus",
+    does: "slow consumers in three libraries fall behind; lag agrees with Kafka's tools",
     tier: 'release',
     seconds: 90,
     needs: ['java', 'python'],
     covers: [...METRICS, 'src/broker/lag'],
     files: ['diagnostics/findings/lag.test.ts'],
+  },
+  'exporter-dashboards': {
+    does: "Prometheus runs the queries of kafka_exporter's and Strimzi's dashboards on three brokers",
+    tier: 'release',
+    seconds: 30,
+    covers: METRICS,
+    files: ['diagnostics/exporter-dashboards.test.ts'],
   },
   findings: {
     does: 'kafkajs, librdkafka and Java make classic mistakes, which Samsa names; their corrected twins cause nothing',

@@ -44,6 +44,8 @@ export interface PodTemplate {
 }
 
 interface MetricsEndpoint {
+  path: string;
+  relabelings: { targetLabel?: string; replacement?: string }[];
   scheme: string;
   tlsConfig: { ca: { secret: SecretKey }; serverName: string; cert?: { secret: SecretKey }; keySecret?: SecretKey };
   basicAuth: { username: SecretKey; password: SecretKey };

@@ -65,7 +65,7 @@ networkPolicy:
   from: []
 
 monitoring:
-  # A ServiceMonitor, and a PrometheusRule with alerts.yaml. They need the Prometheus Operator.
+  # ServiceMonitors for the nodes and for the cluster, and a PrometheusRule with alerts.yaml. They need the Prometheus Operator.
   enabled: false
   # The labels by which your Prometheus selects them, such as `release: prometheus`.
   labels: {}

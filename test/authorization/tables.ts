@@ -25,7 +25,7 @@ export const DENIED_APIS = {
     AllocateProducerIds ControllerRegistration AssignReplicasToDirs ListConfigResources AddRaftVoter RemoveRaftVoter
     UpdateRaftVoter InitializeShareGroupState ReadShareGroupState WriteShareGroupState DeleteShareGroupState
     ReadShareGroupStateSummary UnregisterController
-    DescribeBrokerStatus AcceptLoss DescribeClients ReadTrace ReadEvidence FindNextRecords`,
+    DescribeBrokerStatus AcceptLoss DescribeClients ReadTrace ReadEvidence FindNextRecords ReadMetricShare`,
 };
 
 /** The APIs that need no ACL in Apache Kafka. They return only the user's own data, or what ACLs let it describe. */
@@ -100,6 +100,8 @@ export const ROUTES = {
   /** Refused with status 403. */
   denied: {
     'GET /metrics': 'ListPartitionReassignments',
+    'GET /metrics/node': 'ListPartitionReassignments',
+    'GET /metrics/cluster': 'ListPartitionReassignments',
     'GET /broker': 'ListPartitionReassignments',
     'GET /broker/history': 'ListPartitionReassignments',
     'POST /produce': 'Metadata Produce',

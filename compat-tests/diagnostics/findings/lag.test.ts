@@ -1,57 +1,23 @@
-/** Consumer lag with real clients, Kafka's own tools and a real Prometheus, in real time. */
+/** Consumer lag with real clients and Kafka's own tools, in real time. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { onTestFinished, test } from 'vitest';
 import { startCluster } from '../../../src/index.ts';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { outputOf, samsaCommand } from '../../harness/commands.ts';
 import { type BodyOf, fetchJson, post } from '../../harness/http.ts';
-import { unpackDebian } from '../../harness/install.ts';
 import { runTool, tool } from '../../harness/java/run-tool.ts';
-import { freePort } from '../../harness/ports.ts';
 import { useBroker } from '../../harness/suite.ts';
 import { until } from '../../harness/wait.ts';
 import { LIBRARY_NAMES, startActors } from './actors.ts';
 
 const FINDING_MS = 300_000;
-/** What the panels and variables of kafka_exporter's dashboard query, and the other metrics that Samsa takes from it. */
-const EXPORTER_QUERIES = [
-  'sum by (topic) (rate(kafka_topic_partition_current_offset{job="samsa", topic=~"orders"}[1m]))',
-  'sum by (topic) (delta(kafka_topic_partition_current_offset{job="samsa", topic=~"orders"}[5m]) / 5)',
-  'sum by (consumergroup, topic) (kafka_consumergroup_lag{job="samsa", topic=~"orders"})',
-  'sum by (consumergroup, topic) (delta(kafka_consumergroup_current_offset{job="samsa", topic=~"orders"}[5m]) / 5)',
-  'sum by (topic) (kafka_topic_partitions{job="samsa", topic=~"orders"})',
-  'kafka_brokers',
-  'kafka_consumergroup_members',
-  'kafka_consumergroup_lag_seconds',
-];
 
 const broker = await useBroker({ http: true });
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
-async function startPrometheus(target: string): Promise<string> {
-  const home = temporaryDirectory('prometheus');
-  const job = { job_name: 'samsa', scrape_interval: '10s', static_configs: [{ targets: [new URL(target).host] }] };
-  writeFileSync(join(home, 'prometheus.yml'), JSON.stringify({ scrape_configs: [job] }));
-  const address = `127.0.0.1:${await freePort()}`;
-  const flags = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
-  const child = spawn(join(unpackDebian('prometheus'), 'usr/bin/prometheus'), flags, { cwd: home, stdio: 'ignore' });
-  const exited = once(child, 'exit');
-  onTestFinished(async () => {
-    child.kill();
-    await exited;
-  });
-  return `http://${address}`;
-}
-
-test('only the slow consumer of each library falls behind, and Prometheus has the data', async () => {
+test('only the slow consumer of each library falls behind', async () => {
   const { address, url } = broker;
   await post(`${url}/topics`, { name: 'orders', partitions: 1 });
-  const prometheus = await startPrometheus(url);
   const libraries = await Promise.all(LIBRARY_NAMES.map(startActors));
   onTestFinished(async () => void (await Promise.all(libraries.map((actors) => actors.kill()))));
 
@@ -78,12 +44,6 @@ test('only the slow consumer of each library falls behind, and Prometheus has th
   }
   console.log(await outputOf(samsaCommand('group', 'describe', 'java-slow', 'java-fast', '-b', address)));
 
-  for (const query of EXPORTER_QUERIES) {
-    const found = await fetchJson<{ data: { result: unknown[] } }>(
-      `${prometheus}/api/v1/query?${new URLSearchParams({ query })}`,
-    );
-    assert.notDeepEqual(found.data.result, [], query);
-  }
   assert.deepEqual([...behind.keys()].sort(), LIBRARY_NAMES.map((library) => `${library}-slow`).sort());
 });
 

@@ -58,6 +58,16 @@ test('chart: Prometheus needs a certificate of its own if the HTTP port requires
   );
 });
 
+test('chart: Prometheus scrapes each node, and the whole cluster through its Service', () => {
+  const [nodes, cluster] = objectsOf(render(out, everything)).flatMap((each) =>
+    each.kind === 'ServiceMonitor' ? each.spec.endpoints : [],
+  );
+  assert.deepEqual([nodes?.path, cluster?.path], ['/metrics/node', '/metrics/cluster']);
+  assert.deepEqual([cluster?.tlsConfig, cluster?.basicAuth], [nodes?.tlsConfig, nodes?.basicAuth]);
+  const address = cluster?.relabelings.find(({ targetLabel }) => targetLabel === '__address__');
+  assert.equal(address?.replacement, 'orders-samsa.shop.svc:8082');
+});
+
 const CUSTOM_KINDS = ['ServiceMonitor', 'PrometheusRule'];
 
 // kubeconform would download the Kubernetes schemas, so they come from a PyPI package instead.

@@ -111,3 +111,29 @@ http.allowed.hosts={{ $service }},{{ $service }}.svc,{{ $service }}.svc.{{ .Valu
 {{ $key }}={{ ternary (toJson $value) (toString $value) (kindIs "float64" $value) | replace "\\" "\\\\" | replace "\n" "\\n" }}
 {{- end }}
 {{- end }}
+
+{{/* How Prometheus connects to the HTTP port. */}}
+{{- define "samsa.scrapeAccess" -}}
+{{- $name := include "samsa.name" . }}
+{{- $user := .Values.monitoring.user }}
+{{- if .Values.tls.secretName }}
+{{- if not (has $user .Values.sasl.users) }}
+{{- fail (printf "monitoring.user is %s, which is not in sasl.users." $user) }}
+{{- end }}
+{{- $clientAuth := get .Values.config "listener.name.https.ssl.client.auth" | default .Values.tls.clientAuth }}
+{{- if and (eq $clientAuth "required") (not .Values.monitoring.certificateSecretName) }}
+{{- fail "The HTTP port requires client certificates, so Prometheus needs one. Name its Secret in monitoring.certificateSecretName." }}
+{{- end }}
+scheme: https
+tlsConfig:
+  serverName: {{ $name }}-0.{{ include "samsa.domain" . }}
+  ca: { secret: { name: {{ quote .Values.tls.secretName }}, key: ca.crt } }
+  {{- with .Values.monitoring.certificateSecretName }}
+  cert: { secret: { name: {{ quote . }}, key: tls.crt } }
+  keySecret: { name: {{ quote . }}, key: tls.key }
+  {{- end }}
+basicAuth:
+  username: { name: {{ $name }}-monitoring, key: username }
+  password: { name: {{ include "samsa.usersSecret" . | quote }}, key: {{ quote $user }} }
+{{- end }}
+{{- end }}

@@ -15,27 +15,35 @@ spec:
       app.kubernetes.io/component: nodes
   endpoints:
     - port: http
+      path: /metrics/node
       interval: 15s
       relabelings: [{ action: replace, targetLabel: job, replacement: {{ quote $job }} }]
-      {{- if .Values.tls.secretName }}
-      {{- if not (has $user .Values.sasl.users) }}
-      {{- fail (printf "monitoring.user is %s, which is not in sasl.users." $user) }}
-      {{- end }}
-      {{- $clientAuth := get .Values.config "listener.name.https.ssl.client.auth" | default .Values.tls.clientAuth }}
-      {{- if and (eq $clientAuth "required") (not .Values.monitoring.certificateSecretName) }}
-      {{- fail "The HTTP port requires client certificates, so Prometheus needs one. Name its Secret in monitoring.certificateSecretName." }}
-      {{- end }}
-      scheme: https
-      tlsConfig:
-        serverName: {{ $name }}-0.{{ include "samsa.domain" . }}
-        ca: { secret: { name: {{ quote .Values.tls.secretName }}, key: ca.crt } }
-        {{- with .Values.monitoring.certificateSecretName }}
-        cert: { secret: { name: {{ quote . }}, key: tls.crt } }
-        keySecret: { name: {{ quote . }}, key: tls.key }
-        {{- end }}
-      basicAuth:
-        username: { name: {{ $name }}-monitoring, key: username }
-        password: { name: {{ include "samsa.usersSecret" . | quote }}, key: {{ quote $user }} }
+      {{- include "samsa.scrapeAccess" . | nindent 6 }}
+---
+# kafka_exporter's metrics. Any broker describes the whole cluster, so the pods are merged into one target: the Service.
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ $name }}-cluster
+  {{- include "samsa.metadata" . | nindent 2 }}
+    {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "samsa.selector" . | nindent 6 }}
+      app.kubernetes.io/component: nodes
+  endpoints:
+    - port: http
+      path: /metrics/cluster
+      interval: 15s
+      relabelings:
+        - { action: replace, targetLabel: __address__, replacement: {{ printf "%s.%s.svc:8082" $name .Release.Namespace | quote }} }
+        - { action: labeldrop, regex: pod|container|node }
+        - { action: replace, targetLabel: job, replacement: {{ printf "%s-cluster" $job | quote }} }
+        # Strimzi's dashboard selects a cluster by this label.
+        - { action: replace, targetLabel: strimzi_io_cluster, replacement: {{ quote $name }} }
+      {{- include "samsa.scrapeAccess" . | nindent 6 }}
+{{- if .Values.tls.secretName }}
 ---
 # A ServiceMonitor can only take the user's name from a Secret.
 apiVersion: v1
@@ -45,7 +53,7 @@ metadata:
   {{- include "samsa.metadata" . | nindent 2 }}
 data:
   username: {{ b64enc $user }}
-      {{- end }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

@@ -17,6 +17,7 @@ const API_KEYS = {
   DescribeTraffic: FIRST_API_KEY + 8,
   FindNextRecords: FIRST_API_KEY + 9,
   DescribeRebalances: FIRST_API_KEY + 10,
+  ReadMetricShare: FIRST_API_KEY + 11,
 } as const;
 
 export function isSamsaApi({ apiKey = -1 }: Pick<Message, 'apiKey'>): boolean {

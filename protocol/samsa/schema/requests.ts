@@ -9,6 +9,7 @@ import { DESCRIBE_REBALANCES } from './describe-rebalances.ts';
 import { DESCRIBE_TRAFFIC } from './describe-traffic.ts';
 import { FIND_NEXT_RECORDS } from './find-next-records.ts';
 import { READ_EVIDENCE } from './read-evidence.ts';
+import { READ_METRIC_SHARE } from './read-metric-share.ts';
 import { READ_TRACE } from './read-trace.ts';
 
 /** Samsa's own APIs, for tools and tests. They are not part of `samsa-kafka/protocol`. */
@@ -24,4 +25,5 @@ export const samsaApis: readonly Api[] = [
   DESCRIBE_TRAFFIC,
   FIND_NEXT_RECORDS,
   DESCRIBE_REBALANCES,
+  READ_METRIC_SHARE,
 ].map(([request, response]) => ({ request, response }));

@@ -5,6 +5,7 @@ import type { Rebalances } from '../../../protocol/samsa/rebalances.ts';
 import type { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.ts';
 import type { DESCRIBE_TRAFFIC } from '../../../protocol/samsa/schema/describe-traffic.ts';
 import type { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
+import type { READ_METRIC_SHARE } from '../../../protocol/samsa/schema/read-metric-share.ts';
 import type { BrokerTraceFilter, GroupFetcher } from '../../../protocol/samsa/schema/read-trace.ts';
 import type { PUSH_TELEMETRY } from '../../../protocol/schema/72-push-telemetry.ts';
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
@@ -258,6 +259,7 @@ export interface BrokerContext extends ControllerContext {
       ): Promise<{ offset: number; timestamp: number }[]>;
     };
   };
+  metricShare(): Promise<Decoded<(typeof READ_METRIC_SHARE)[1]>['families']>;
   readonly producerIds: { next(): Promise<number> };
   /**
    * Forwards a client's request to the active controller. Resolves once the changes are visible on this broker. Rejects

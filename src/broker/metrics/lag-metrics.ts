@@ -3,7 +3,7 @@ import { type GroupLag, type TopicLag, totalsOf } from '../lag/lag-meter.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** The lag of the groups that this broker coordinates, in all partitions. An unknown value has no sample. */
-export async function lagMetrics({ groups, lag }: ObservedParts): Promise<MetricFamily[]> {
+export async function lagMetrics({ groups, lag }: Pick<ObservedParts, 'groups' | 'lag'>): Promise<MetricFamily[]> {
   const measured = await lag.measure((await groups.list()).map(({ groupId }) => groupId));
   const consumers = measured.filter(({ isShare }) => !isShare);
   const shares = measured.filter(({ isShare }) => isShare);

@@ -153,6 +153,11 @@ export class Broker extends RunningNode {
     return brokerMetrics({ ...node, ...parts, diagnostics, logins: [...node.logins, ...apis.logins] });
   }
 
+  async clusterMetrics(): Promise<MetricFamily[]> {
+    const { wholeClusterMetrics } = await import('../metrics/whole-cluster-metrics.ts');
+    return wholeClusterMetrics(this.#opened.parts);
+  }
+
   problems(): string[] {
     const { node, parts } = this.#opened;
     return [

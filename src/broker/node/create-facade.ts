@@ -52,6 +52,7 @@ export function createFacade(node: Broker | ControllerNode, config: BrokerConfig
     advertisedListeners: node.advertisedListeners,
     localClient: (options) => node.localClient(options),
     idempotencyTopic: node.idempotencyTopic,
+    clusterMetrics: () => node.clusterMetrics(),
     quotaUsage: () => node.quotas.usage(),
     watchActivity: () => node.watchActivity(),
     report: (name, read) => node.report(name, read),

@@ -100,6 +100,8 @@ export interface BrokerFacade extends NodeFacade {
   localClient(options: LocalClientOptions): LocalClient;
   /** The topic with the idempotency keys of HTTP requests, which is closed to clients. */
   readonly idempotencyTopic: IdempotencyTopic;
+  /** kafka_exporter's metrics for the whole cluster. */
+  clusterMetrics(): Promise<MetricFamily[]>;
   quotaUsage(): readonly QuotaUsage[];
   /** Traffic counters and request latencies. The first call enables request timing. */
   watchActivity(): Activity;

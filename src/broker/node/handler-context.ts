@@ -5,6 +5,7 @@ import { featuresFor } from '../handlers/shared/supported-features.ts';
 import { ProducerConnections } from '../log/admission/producer-connections.ts';
 import { emptyImage } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
+import type { ShareSources } from '../metrics/metric-share.ts';
 import { ClientTopics } from '../peers/client-topics.ts';
 import type { ControllerChannel } from '../peers/controller-channel.ts';
 import type { BrokerPorts } from '../ports.ts';
@@ -87,7 +88,8 @@ export function newControllerContext(
 
 /** The fields of a broker's context that are not built here, and the channel that forwards requests. */
 export type BrokerParts = NodeParts &
-  Omit<BrokerContext, keyof ControllerContext | 'producerConnections' | 'clientTopics' | 'forward'> &
+  Omit<BrokerContext, keyof ControllerContext | 'producerConnections' | 'clientTopics' | 'forward' | 'metricShare'> &
+  ShareSources &
   Pick<BrokerContext, 'clientMetrics' | 'checkListenerConfigs'> & { readonly channel: ControllerChannel };
 
 /** The broker components used by the handlers of its listeners. */
@@ -99,6 +101,7 @@ export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatch
     image: () => parts.metadata.image(),
     producerConnections: new ProducerConnections(),
     clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),
+    metricShare: async () => (await import('../metrics/metric-share.ts')).metricShare(parts),
     forward: (api, request, context) => channel.forward(api, request, context, context.discardSignal()),
   };
 }

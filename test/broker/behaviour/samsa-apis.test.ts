@@ -29,7 +29,7 @@ test("ApiVersions lists them only for Samsa's own clients", async () => {
   };
   expect(await listedFor('apache-kafka-java')).toEqual([]);
   expect(await listedFor('samsa')).toEqual([
-    29000, 29001, 29002, 29003, 29004, 29005, 29006, 29007, 29008, 29009, 29010,
+    29000, 29001, 29002, 29003, 29004, 29005, 29006, 29007, 29008, 29009, 29010, 29011,
   ]);
 });
 

@@ -14,7 +14,7 @@ import { broker as brokerSchema, history as historySchema } from '../open-api/br
 import { route } from '../route.ts';
 
 export interface BrokerRouteOptions {
-  readonly broker: Pick<BrokerFacade, 'advertisedListeners' | 'clusterId' | 'levelsOfRelease'>;
+  readonly broker: Pick<BrokerFacade, 'advertisedListeners' | 'clusterId' | 'clusterMetrics' | 'levelsOfRelease'>;
   readonly history: History;
   readonly startedMs: number;
   /** The addresses that the HTTP listeners are bound to. The list is filled in before the first request arrives. */

@@ -21,7 +21,7 @@ import { consoleRoutes } from '../routes/console.ts';
 import { consumeRoutes } from '../routes/consume.ts';
 import { groupRoutes } from '../routes/groups.ts';
 import { healthRoutes } from '../routes/health.ts';
-import { metricsRoutes } from '../routes/metrics.ts';
+import { clusterMetricsRoute, metricsRoutes } from '../routes/metrics.ts';
 import { produceRoutes } from '../routes/produce.ts';
 import { streamRoutes } from '../routes/stream.ts';
 import { topicRoutes } from '../routes/topics.ts';
@@ -77,6 +77,7 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
   metricsRoutes(app, context, { broker, http: metrics });
   if (brokerOptions !== undefined) {
     brokerRoutes(app, context, brokerOptions);
+    clusterMetricsRoute(app, context, brokerOptions.broker);
     topicApis(app, context);
     adminApis(app, context, brokerOptions);
   }
