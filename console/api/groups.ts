@@ -19,7 +19,7 @@ export async function listGroups(signal?: AbortSignal, topic?: string): Promise<
 }
 
 export function describeGroup(name: string, signal?: AbortSignal): Promise<GroupDetails> {
-  return get(withQuery(pathOf(name), { timeLag: true }), { signal });
+  return get(withQuery(pathOf(name), { timeLag: true, hotKey: true }), { signal });
 }
 
 export async function groupHistory(name: string, signal?: AbortSignal) {

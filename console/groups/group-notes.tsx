@@ -1,10 +1,10 @@
-import { rebalanceText } from '../../src/client/groups/rebalance-text.ts';
+import { groupNotes } from '../../src/client/groups/group-notes.ts';
 import type { GroupDetails } from '../api/groups.ts';
 import { VisibleText } from '../parts/visible-text.tsx';
 
 /** Shows what explains a group's lag, apart from findings. */
-export function GroupNotes({ rebalances }: Pick<GroupDetails, 'rebalances'>) {
-  const notes = rebalances === null ? [] : [rebalanceText(rebalances)];
+export function GroupNotes(group: Pick<GroupDetails, 'hotKey' | 'rebalances'>) {
+  const notes = groupNotes(group);
   if (notes.length === 0) return null;
   return (
     <ul className="group-notes">

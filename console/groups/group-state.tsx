@@ -1,4 +1,4 @@
-import { shownState } from '../../src/client/groups/rebalance-text.ts';
+import { shownState } from '../../src/client/groups/group-notes.ts';
 import { useFindings } from '../findings/application-findings.tsx';
 
 interface GroupStateProps {

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { RateMeter } from '../../src/cli/commands/group-rates.ts';
 import { LAG_ONLY, outlookOf, totalProgress } from '../../src/client/groups/outlook.ts';
 
 test.each([
@@ -23,16 +22,4 @@ test('a total is unknown if any of its parts is', () => {
   const known = { lag: 1, ageMs: 5, inPerSecond: 2, outPerSecond: 3 };
   expect(totalProgress([known, known])).toEqual({ lag: 2, ageMs: 5, inPerSecond: 4, outPerSecond: 6 });
   expect(totalProgress([known, { lag: 1, ...LAG_ONLY }])).toEqual({ lag: 2, ...LAG_ONLY });
-});
-
-test('on Apache Kafka, rates are measured between refreshes, and start again after a reset', () => {
-  const meter = new RateMeter();
-  const refresh = (seconds: number, offset: number, end: number) => {
-    const figures = { lag: end - offset, ...LAG_ONLY };
-    const partitions = [{ topic: 't', partition: 0, offset, end, member: undefined, ...figures }];
-    return meter.withRates({ ...figures, isSampled: false, partitions, history: [] }, seconds * 1000);
-  };
-  expect(refresh(0, 100, 200)).toMatchObject(LAG_ONLY);
-  expect(refresh(20, 140, 600)).toMatchObject({ inPerSecond: 20, outPerSecond: 2 });
-  expect(refresh(40, 0, 1000)).toMatchObject(LAG_ONLY);
 });

@@ -246,6 +246,7 @@ const fetchers = [
   'client/groups/group-consumer.ts',
   'client/local/local-client.ts',
   'client/consume/partition-reader.ts',
+  'client/consume/peek.ts',
   'client/consume/scan.ts',
   'client/schemas/schemas-topic.ts',
   'client/share/dead-letters.ts',

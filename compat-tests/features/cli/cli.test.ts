@@ -154,7 +154,7 @@ async function script(address: string): Promise<Results> {
 
   await json('consume', 'orders', '-G', 'billing', '-e');
   responses['group describe'] = JSON.stringify(await json('group', 'describe', 'billing'), (key, value) =>
-    // Only Samsa's coordinators know ages, rates and rebalances.
+    // Only Samsa's coordinators know rates and rebalances, and ages depend on the time.
     /^(ageMs|outlook|rebalances|\w+PerSecond)$/.test(key) ? undefined : value,
   );
   responses['group reset'] = await json('group', 'reset', 'billing', '--to', '5');
@@ -247,6 +247,20 @@ test('describing a KIP-848 group shows its member and its lag', async () => {
   assert.equal(described?.type, 'consumer');
   assert.equal(described.state, 'Stable');
   assert.equal(described.offsets[0]!.member, described.members[0]!.memberId);
+});
+
+test('describing a group on Apache Kafka shows the age of the record at its offset', async () => {
+  const { address } = kafka;
+  const beforeMs = Date.now();
+  await run(address, ['produce', 'aged'], { input: '1\n2\n3\n' });
+  const afterMs = Date.now();
+  await run(address, ['group', 'reset', 'aged', '--topic', 'aged', '--to', 'earliest']);
+
+  const startMs = Date.now();
+  const [{ ageMs }]: [{ ageMs: number }] = JSON.parse(
+    (await run(address, ['group', 'describe', 'aged', '--json'])).out,
+  );
+  assert.ok(ageMs >= startMs - afterMs && ageMs <= Date.now() - beforeMs, `the age is ${ageMs} ms`);
 });
 
 test('SASL: PLAIN and SCRAM-SHA-256/512 work, and a wrong password fails', async () => {

@@ -3,17 +3,20 @@
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { Member } from '../../client/groups/descriptions.ts';
+import { groupNotes, shownState } from '../../client/groups/group-notes.ts';
 import { findGroup, type Lag } from '../../client/groups/groups.ts';
+import { hotKeyOf } from '../../client/groups/hot-key.ts';
 import { age, FALLING_BEHIND, outlookOf } from '../../client/groups/outlook.ts';
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
 import { progressOf } from '../../client/groups/progress.ts';
-import { rebalanceText, shownState } from '../../client/groups/rebalance-text.ts';
 import { totalLag } from '../../client/groups/total-lag.ts';
 import { applicationFindings } from '../../client/samsa/diagnostics.ts';
 import { rebalancesOf } from '../../client/samsa/rebalances.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { count, perSecond } from '../../common/text/wording.ts';
+import { AgeMeter } from './group-ages.ts';
+import { type MemberChange, MemberChanges } from './group-changes.ts';
 import { RateMeter } from './group-rates.ts';
 import type { Output } from './output.ts';
 import type { Session } from './session.ts';
@@ -24,10 +27,17 @@ const CLEAR_SCREEN = '\x1b[H\x1b[J';
 
 type Described = Awaited<ReturnType<typeof describe>>;
 
+/** What the command remembers about a group between its refreshes. */
+interface Meters {
+  readonly ages: AgeMeter;
+  readonly rates: RateMeter;
+  readonly members: MemberChanges;
+}
+
 export async function describeGroups(session: Session, groupIds: readonly string[], flags: { watch?: boolean }) {
   const { cluster, output, stdout } = session;
   const stopped = flags.watch ? session.printSignal() : AbortSignal.abort();
-  const meters = new Map(groupIds.map((groupId) => [groupId, new RateMeter()]));
+  const meters = new Map(groupIds.map((groupId) => [groupId, newMeters()]));
   do {
     const described: Described[] = [];
     for (const [groupId, meter] of meters) described.push(await describe(cluster, groupId, meter));
@@ -40,10 +50,17 @@ export async function describeGroups(session: Session, groupIds: readonly string
   } while (!stopped.aborted);
 }
 
-async function describe(cluster: Cluster, groupId: string, meter: RateMeter) {
+function newMeters(): Meters {
+  return { ages: new AgeMeter(), rates: new RateMeter(), members: new MemberChanges() };
+}
+
+async function describe(cluster: Cluster, groupId: string, meters: Meters) {
+  const { clock } = cluster.ports;
   const group = await findGroup(cluster, groupId);
   const reported = await progressOf(cluster, group);
-  const progress = reported.isSampled ? reported : meter.withRates(reported, cluster.ports.clock.monotonic());
+  const progress = reported.isSampled
+    ? reported
+    : await meters.ages.withAges(cluster, meters.rates.withRates(reported, clock.monotonic()));
   const offsets = progress.partitions.map(({ member, ...rest }) => ({
     ...rest,
     member: member?.memberId ?? null,
@@ -57,10 +74,26 @@ async function describe(cluster: Cluster, groupId: string, meter: RateMeter) {
   const findings = all.filter((each) => each.groupId === groupId);
 
   const rebalances = await rebalancesOf(cluster, groupId);
+  const hotKey = type === 'share' ? null : await hotKeyOf(cluster, progress.partitions);
+  const memberChanges = meters.members.update(members, clock.now());
 
   const { lag, ageMs, inPerSecond, outPerSecond } = progress;
   const total = { lag, ageMs, inPerSecond, outPerSecond, outlook: outlookOf(progress) };
-  return { group: groupId, type, state, epoch, assignor, ...total, members, offsets, queue, rebalances, findings };
+  return {
+    group: groupId,
+    type,
+    state,
+    epoch,
+    assignor,
+    ...total,
+    members,
+    offsets,
+    queue,
+    hotKey,
+    rebalances,
+    memberChanges,
+    findings,
+  };
 }
 
 function print(output: Output, described: Described): void {
@@ -73,13 +106,14 @@ function print(output: Output, described: Described): void {
   ];
   output.line(`${output.style('bold', group)}  ${facts.join('  ')}  lag ${lagText(offsets)}`);
   printProgress(output, described);
-  if (described.rebalances !== null) output.line(rebalanceText(described.rebalances));
+  for (const note of groupNotes(described)) output.line(note);
 
   if (offsets.length === 0) output.line('  no offsets');
   else if (queue !== undefined) printQueue(output, queue);
   else printOffsets(output, offsets);
 
   if (members.length > 0) printMembers(output, members);
+  printChanges(output, described.memberChanges);
   if (findings.length > 0) output.line();
   for (const finding of findings) output.finding(finding);
 }
@@ -168,4 +202,12 @@ function printMembers(output: Output, members: readonly Member[]): void {
     rows,
     Object.keys(rows[0]!).filter((name) => filled.has(name)),
   );
+}
+
+function printChanges(output: Output, changes: readonly MemberChange[]): void {
+  if (changes.length > 0) output.line();
+  for (const { timeMs, change, clientId, memberId, host } of changes) {
+    const time = new Date(timeMs).toISOString().slice(11, 19);
+    output.line(`${time} UTC  ${clientId || memberId} at ${host.replace(/^\//, '')} ${change}`);
+  }
 }

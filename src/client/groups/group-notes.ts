@@ -1,7 +1,19 @@
-/** Words a group's rebalances, in the same way for the command line and the console. */
+/** Words a group's rebalances and its hot key, in the same way for the command line and the console. */
+
 import type { RebalanceCause, Rebalances } from '../../../protocol/samsa/rebalances.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { abridged, count } from '../../common/text/wording.ts';
 import { age } from './outlook.ts';
+
+/** A key that has most of a partition's recent records. */
+export interface HotKey extends TopicPartition {
+  /** Cut short if it is long. */
+  readonly key: string;
+  readonly encoding: 'text' | 'hex';
+  /** How many of the `sampled` records have it. */
+  readonly records: number;
+  readonly sampled: number;
+}
 
 const BECAUSE: Readonly<Record<RebalanceCause, (client: string) => string>> = {
   joined: (client) => `${client} joined`,
@@ -17,8 +29,22 @@ const BECAUSE: Readonly<Record<RebalanceCause, (client: string) => string>> = {
   coordinator: () => 'its coordinator needed a new assignment',
 };
 
+/** One line for each thing that is known about the group. */
+export function groupNotes(group: {
+  readonly hotKey?: HotKey | null | undefined;
+  readonly rebalances: Rebalances | null;
+}): string[] {
+  const { hotKey, rebalances } = group;
+  return [...(hotKey ? [hotKeyText(hotKey)] : []), ...(rebalances ? [rebalanceText(rebalances)] : [])];
+}
+
+function hotKeyText({ key, encoding, records, sampled, ...partition }: HotKey): string {
+  const shown = encoding === 'hex' ? `0x${key}` : `"${key}"`;
+  return `hot key: ${records} of ${sampled} recent records in ${partitionName(partition)} have the key ${shown}`;
+}
+
 /** For example, `14 rebalances in 2 minutes; the last 5 seconds ago, because shipper-2 exceeded its poll interval`. */
-export function rebalanceText({ recent, recentMs, last }: Rebalances): string {
+function rebalanceText({ recent, recentMs, last }: Rebalances): string {
   const client = abridged(last.clientId || last.memberId || 'a member');
   // A later release may report a cause that this one does not know.
   const cause = Object.hasOwn(BECAUSE, last.cause) ? BECAUSE[last.cause](client) : `of ${last.cause}`;

@@ -9,4 +9,5 @@ export * from './describe-rebalances.ts';
 export * from './describe-traffic.ts';
 export * from './find-next-records.ts';
 export * from './read-evidence.ts';
+export * from './read-metric-share.ts';
 export * from './read-trace.ts';

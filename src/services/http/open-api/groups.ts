@@ -47,6 +47,7 @@ export const groupDetailsQuery = {
   properties: {
     ...groupQuery.properties,
     timeLag: { type: 'boolean', description: 'Adds `timeLagMs` to each partition' },
+    hotKey: { type: 'boolean', description: 'Adds `hotKey`, for which recent records of one partition are read' },
     history: { type: 'boolean', description: 'Adds the history of the last hour' },
   },
 } as const;
@@ -148,7 +149,20 @@ const history = {
   description: 'A sample every ten seconds, oldest first. Returned only if `history` is set',
 } as const;
 
-export const groupDetails = { ...objectOf(details, { history }), additionalProperties: false } as const;
+const hotKey = {
+  ...objectOf({
+    ...place,
+    key: { type: 'string', description: 'Cut short after 200 characters' },
+    encoding: { type: 'string', enum: ['text', 'hex'] },
+    records: { type: 'integer', description: 'How many of the sampled records have the key' },
+    sampled: { type: 'integer' },
+  }),
+  type: ['object', 'null'],
+  description:
+    'The key of most recent records in a partition that is not catching up. Null if there is none, or if the user may not read the topic. Returned only if `hotKey` is set',
+} as const;
+
+export const groupDetails = { ...objectOf(details, { history, hotKey }), additionalProperties: false } as const;
 
 export const offsetReset = requestBody([], [{ to: 'earliest', preview: true }], {
   to: {

@@ -8,6 +8,7 @@ import { prepareReset, type ResetRequest } from '../../../admin/changes/reset.ts
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/consume/offset-spec.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
 import { listGroupsForDisplay } from '../../../client/groups/groups.ts';
+import { hotKeyOf } from '../../../client/groups/hot-key.ts';
 import { LAG_ONLY, type Progress } from '../../../client/groups/outlook.ts';
 import { progressOf } from '../../../client/groups/progress.ts';
 import { rebalancesOf } from '../../../client/samsa/rebalances.ts';
@@ -142,6 +143,7 @@ function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
           ...(timeLag && { timeLagMs: ageMs }),
         })),
         rebalances: await rebalancesOf(cluster, group),
+        ...(request.query.hotKey && { hotKey: type === 'share' ? null : await hotKeyOf(cluster, partitions) }),
         ...(withHistory && { history: history.map((sample) => ({ timeMs: sample.timeMs, ...figuresOf(sample) })) }),
       };
     },
