@@ -82,10 +82,11 @@ describe('under pressure', () => {
     const { limit, options } = limited();
     const { log } = await openLog({}, options);
     await write(log, range(0, MAX));
+    expect(() => limit.checkCapacity(false)).toThrow('can remember only');
     await log.close();
 
-    limit.enforce();
     expect(limit.usage.used).toBe(0);
+    expect(() => limit.checkCapacity(false)).not.toThrow();
   });
 });
 

@@ -83,7 +83,7 @@ export class ProducerLimit {
 
   /** Stops counting a log that has been closed. */
   remove(log: Producers): void {
-    this.#logs.delete(log);
+    if (this.#logs.delete(log)) this.#counted -= log.size;
   }
 
   /** Forgets producers if there are too many. Call this periodically too, because time makes them idle. */
