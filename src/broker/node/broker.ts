@@ -1,6 +1,7 @@
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { BrokerReports, ReportName } from '../../../protocol/samsa/broker-reports.ts';
 import type { ScramMechanism } from '../../../protocol/sasl/scram.ts';
+import type { Cluster } from '../../client/cluster.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import { RunningParts } from '../../common/async/running-parts.ts';
 import type { Limits } from '../../common/metrics/limits.ts';
@@ -72,6 +73,11 @@ export class Broker extends RunningNode {
    */
   localClient(options: LocalClientOptions = {}): LocalClient {
     return this.#opened.localClients.open(options);
+  }
+
+  /** Runs `work` with a client that has the broker's own principal. */
+  withClient<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
+    return this.#opened.parts.withClient(work);
   }
 
   scramCredential({ type }: ScramMechanism, user: string): ScramCredential | undefined {

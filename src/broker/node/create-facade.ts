@@ -1,6 +1,8 @@
 /** Adapts a running node to the interface in `facade.ts`. This module is loaded only when a service starts. */
+import { abortAbandoned } from '../../client/transactions/abandoned-transactions.ts';
 import { memoize } from '../../common/collections/get-or-insert.ts';
 import type { Settings } from '../../common/config/settings.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { buildBrokerConfig } from '../config/broker-config-builder.ts';
 import { httpAuthentication } from '../config/security/http-authentication.ts';
@@ -53,6 +55,10 @@ export function createFacade(node: Broker | ControllerNode, config: BrokerConfig
     localClient: (options) => node.localClient(options),
     idempotencyTopic: node.idempotencyTopic,
     clusterMetrics: () => node.clusterMetrics(),
+    async abortTransactions(isAbandoned) {
+      if (!node.credentials.image().topicsByName.has(TRANSACTION_STATE_TOPIC)) return;
+      await node.withClient((cluster) => cluster.retrying(() => abortAbandoned(cluster, isAbandoned)));
+    },
     quotaUsage: () => node.quotas.usage(),
     watchActivity: () => node.watchActivity(),
     report: (name, read) => node.report(name, read),

@@ -102,6 +102,11 @@ export interface BrokerFacade extends NodeFacade {
   readonly idempotencyTopic: IdempotencyTopic;
   /** kafka_exporter's metrics for the whole cluster. */
   clusterMetrics(): Promise<MetricFamily[]>;
+  /**
+   * Aborts the open transactions whose IDs match, with the broker's own authority. Rejects if a coordinator stays
+   * unavailable, or ACLs forbid it.
+   */
+  abortTransactions(isAbandoned: (transactionalId: string) => boolean): Promise<void>;
   quotaUsage(): readonly QuotaUsage[];
   /** Traffic counters and request latencies. The first call enables request timing. */
   watchActivity(): Activity;

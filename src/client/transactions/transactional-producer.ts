@@ -1,4 +1,4 @@
-import { KafkaError } from '../../../protocol/errors.ts';
+import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { END_TXN } from '../../../protocol/schema/26-end-txn.ts';
 import { type Cluster, isTransientFailure } from '../cluster.ts';
 import { requestError, throwIfFailed } from '../errors.ts';
@@ -10,7 +10,12 @@ import { Transaction, type TransactionIdentity } from './transaction.ts';
  * have expired it. Clients do not know `transactional.id.expiration.ms`, which may be far below its default.
  */
 const MAX_IDLE_MS = 1000;
-const ERRORS_AFTER_ABORT = ['INVALID_TXN_STATE', 'PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH'];
+/** The errors of an EndTxn request for a transaction that has had the other outcome. */
+export const ERRORS_AFTER_END: readonly ErrorName[] = [
+  'INVALID_TXN_STATE',
+  'PRODUCER_FENCED',
+  'INVALID_PRODUCER_EPOCH',
+];
 
 /** Runs transactions sequentially under one transactional ID. */
 export class TransactionalProducer {
@@ -80,14 +85,14 @@ export async function commitAgain(cluster: Cluster, transaction: TransactionIden
   try {
     await endTransaction(cluster, transaction, true);
   } catch (failure) {
-    if (failure instanceof KafkaError && ERRORS_AFTER_ABORT.includes(failure.error)) return false;
+    if (failure instanceof KafkaError && ERRORS_AFTER_END.includes(failure.error)) return false;
     throw failure;
   }
   await endTransaction(cluster, transaction, true).catch(() => {});
   return true;
 }
 
-function endTransaction(cluster: Cluster, transaction: TransactionIdentity, committed: boolean) {
+export function endTransaction(cluster: Cluster, transaction: TransactionIdentity, committed: boolean) {
   const { transactionalId } = transaction;
   return cluster.toCoordinator(
     transactionalId,

@@ -14,6 +14,7 @@ import type { Idempotency } from './idempotency/idempotency.ts';
 import type { MessageMemory } from './messages/message-memory.ts';
 import type { OpenCounts } from './observability/http-metrics.ts';
 import type { OperationRunner } from './operation-runner.ts';
+import type { TransactionalIds } from './produce/transactional-ids.ts';
 import type { Reservation } from './server/admission.ts';
 import type { Origins } from './server/origins.ts';
 
@@ -61,6 +62,7 @@ export interface HttpContext {
   newMemoryOf(request: FastifyRequest): MessageMemory;
   /** Serves requests with an `Idempotency-Key`. Not available on controller-only nodes. */
   readonly idempotency: Idempotency;
+  readonly transactionalIds: TransactionalIds;
   /** The responses to the latest confirmations of plans, by a hash of the user and the request. */
   readonly confirmations: Map<string, Promise<unknown>>;
   /** Runs long-running operations, such as partition balancing, on this broker. */

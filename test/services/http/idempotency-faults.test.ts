@@ -216,6 +216,26 @@ test('a repeated transaction is stored once although the restarted server has ru
   expect((await stored('t')).map(({ value }) => value)).toEqual(['mine', 'other']);
 });
 
+test('a restarted server aborts the transaction that it left open, and a repeat runs it again', async () => {
+  const { fates, newServer, create, stored } = await start({
+    'transaction.abort.timed.out.transaction.cleanup.interval.ms': String(NEVER_MS),
+  });
+  await create('t');
+  const values = async () => (await stored('t')).map(({ value }) => value);
+  const body = { records: [{ topic: 't', value: 'interrupted' }] };
+  const post = await newServer();
+  // The records and the plan are written, but not the commit.
+  fates.push('ok', 'ok', 'lost');
+  expect((await post('/transaction', 'k', body)).status).not.toBe(200);
+  await post('/produce', 'other', { topic: 't', value: 'later' });
+  expect(await values()).toEqual([]);
+
+  const restarted = await newServer();
+  await expect.poll(values).toEqual(['later']);
+  expect((await restarted('/transaction', 'k', body)).status).toBe(200);
+  expect(await values()).toEqual(['later', 'interrupted']);
+});
+
 test('a key cannot be used for both routes', async () => {
   const { newServer, create } = await start();
   await create('t');

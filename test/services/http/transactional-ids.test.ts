@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { transactionalIdPrefix } from '../../../src/services/http/produce/transactional-ids.ts';
+import { TransactionalIds, transactionalIdPrefix } from '../../../src/services/http/produce/transactional-ids.ts';
 import * as api from '../../support/apis.ts';
 import { hasSecondAddress } from '../../support/platform.ts';
 import { RawClient } from '../../support/raw-client.ts';
@@ -112,6 +112,16 @@ test('a user without the ACL is told which prefix it needs', async () => {
   const { status, body } = await ask(http, '/transaction', basic('ann', 'pw'), BODY);
   expect([status, body.error]).toEqual([403, 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED']);
   expect(body.detail).toContain('Write on the transactional ID prefix "samsa-http-ann:"');
+});
+
+test("a node takes only its own earlier runs' transactional IDs for abandoned", () => {
+  const idOf = (nodeId: number, run: string, user = 'ann') =>
+    `${new TransactionalIds(nodeId, run).newPool(transactionalIdPrefix(user, '::1'))}-0`;
+  const ids = new TransactionalIds(1, 'now');
+
+  const abandoned = [idOf(1, 'before'), idOf(1, 'before', 'ANONYMOUS'), 'samsa-http-ann:1-0'];
+  const others = [idOf(1, 'now'), idOf(11, 'before'), idOf(2, 'before', 'x:1-'), 'billing:1-0', '1-0'];
+  expect([...abandoned, ...others].filter((id) => ids.isOfEarlierRun(id))).toEqual(abandoned);
 });
 
 test("no user's prefix starts with another's, whatever characters the names have", async () => {

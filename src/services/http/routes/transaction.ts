@@ -9,7 +9,6 @@ import type { ProduceOutcome } from '../../../client/produce/delivery.ts';
 import type { Transaction } from '../../../client/transactions/transaction.ts';
 import { Transactions } from '../../../client/transactions/transactions.ts';
 import { javaAddress } from '../../../common/platform/network/ip-address.ts';
-import { randomUuid, systemRandom } from '../../../common/platform/random.ts';
 import type { FromSchema } from '../../records/json/from-schema.ts';
 import { toMessages } from '../../records/messages/messages.ts';
 import { parseMember } from '../consume/group-member-name.ts';
@@ -35,19 +34,15 @@ type TransactionBody = FromSchema<ReturnType<typeof bodySchema>>;
 /** A group's position in a topic: the `next` value from `/consume`, plus the group and topic names. */
 type Consumed = NonNullable<TransactionBody['consumed']>[number];
 
-/** The number of users whose producers are kept. A user that was evicted initializes its transactional IDs again. */
+/** The number of users whose producers are kept. A user that was evicted gets new transactional IDs. */
 const MAX_USERS = 10_000;
 
 export function transactionRoutes(app: FastifyInstance, context: HttpContext): void {
-  const { nodeId, authorizerClassName, httpProduceMaxRecords: maxItems } = context.config;
-  const byPrefix = new LRUCache<string, Record<'withoutKey' | 'withKey', Transactions>>({
+  const { authorizerClassName, httpProduceMaxRecords: maxItems } = context.config;
+  const byPrefix = new LRUCache<string, Transactions>({
     maxSize: MAX_USERS,
     sizeCalculation: () => 1,
-    memoMethod: (prefix) => ({
-      withoutKey: new Transactions(`${prefix}${nodeId}`),
-      // If a restarted broker used these IDs again, their coordinators would forget the outcomes that repeats ask for.
-      withKey: new Transactions(`${prefix}${nodeId}-${randomUuid(systemRandom)}`),
-    }),
+    memoMethod: (prefix) => new Transactions(context.transactionalIds.newPool(prefix)),
   });
   context.onReset(async () => byPrefix.clear());
 
@@ -94,7 +89,7 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       if (key === undefined) {
         // Keep running if the client disconnects; otherwise the transaction would stay open until it times out.
         const committed = context.outliving(request, async (client) =>
-          byPrefix.memo(prefix).withoutKey.run(client.cluster, await prepare(client)),
+          byPrefix.memo(prefix).run(client.cluster, await prepare(client)),
         );
         return send(reply, await committed.catch(explain));
       }
@@ -106,7 +101,7 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
         context.checkMayRead(request, 'TOPIC', topic);
       }
       return context.idempotency.respondOnce<TransactionPlan>(context, request, reply, key, (attempt) =>
-        attemptTransaction(attempt, byPrefix.memo(prefix).withKey, () => prepare(attempt.client)).catch(explain),
+        attemptTransaction(attempt, byPrefix.memo(prefix), () => prepare(attempt.client)).catch(explain),
       );
     },
   );

@@ -9,6 +9,7 @@ import { heapLimitBytes } from '../../../common/platform/heap-limit.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 import type { ListeningPort, Socket } from '../../../common/platform/network/network.ts';
+import { randomUuid, systemRandom } from '../../../common/platform/random.ts';
 import type { Tracing } from '../../../common/platform/tracing.ts';
 import type { LazyRegistry } from '../../records/codec.ts';
 import type { SchemaIdMemory } from '../../schema-registry/registry.ts';
@@ -21,6 +22,7 @@ import { History } from '../observability/history.ts';
 import { HttpMetrics } from '../observability/http-metrics.ts';
 import { throttledClients } from '../observability/throttled.ts';
 import { OperationRunner } from '../operation-runner.ts';
+import { TransactionalIds } from '../produce/transactional-ids.ts';
 import type { BrokerRouteOptions } from '../routes/broker.ts';
 import { Admission, type Reservation } from './admission.ts';
 import { httpApp } from './app.ts';
@@ -120,6 +122,7 @@ export class HttpServer {
     const { broker, config } = this.#parts;
     const context = this.#context;
     const brokerOptions = isBroker(broker) ? startBrokerReports(broker, context, this.listeners) : undefined;
+    if (isBroker(broker)) abortEarlierTransactions(broker, context);
     const options = { ...this.#parts, context, slots: this.#slots, brokerOptions };
     const onRefused = (reason: Error): void => this.#warn(`an HTTP connection was rejected: ${reason.message}`);
 
@@ -287,6 +290,7 @@ function createContext(parts: Parts): HttpContext {
     get idempotency() {
       return idempotency!;
     },
+    transactionalIds: new TransactionalIds(config.nodeId, randomUuid(systemRandom)),
     confirmations: new Map(),
     operations: new OperationRunner(config.nodeId, () => broker.settings()),
   };
@@ -338,6 +342,19 @@ function startBrokerReports(
   broker.report('throttled', () => throttledClients(broker.quotaUsage()));
   broker.report('operations', () => operations.findings());
   return { broker, history, startedMs: clock.now(), httpListeners };
+}
+
+/** The transactions that were open when this node died would block `read_committed` consumers until their timeout. */
+function abortEarlierTransactions(broker: BrokerFacade, { transactionalIds, logger, stopping }: HttpContext): void {
+  broker
+    .abortTransactions((id) => transactionalIds.isOfEarlierRun(id))
+    .catch((err: unknown) => {
+      if (stopping.aborted) return;
+      logger.warn(
+        { err },
+        "cannot abort the HTTP transactions of this node's last run; any that are open will time out",
+      );
+    });
 }
 
 /** Ignores the result or error of work started with `outliving`, because the caller already handles it. */
