@@ -24,3 +24,6 @@ export function hasQueueConfigs(own: { has(key: string): boolean }): boolean {
 export const LARGE_JOB_BYTES = 16 * 1024 ** 2;
 /** An allowance for the headers that a dead letter or a retry adds to a job. */
 export const JOB_HEADROOM_BYTES = 64 * 1024;
+
+/** The most record states per partition in a copy of a queue: the largest `group.share.partition.max.record.locks`. */
+export const MAX_COPIED_STATES = 10_000;

@@ -14,6 +14,7 @@ import type { GroupConfigs } from '../copy/group-configs.ts';
 import type { GroupOffset } from '../copy/group-offsets.ts';
 import type { TopicDefinition } from '../copy/topics.ts';
 import type { Quota } from '../quotas.ts';
+import { withInherited } from './inherited-configs.ts';
 import { BACKUP_SHAPE, CHECKPOINT_SHAPE, INDEX_SHAPE, PRUNING_SHAPE, type Shape } from './shapes.ts';
 
 export interface ArchivedSegment {
@@ -264,7 +265,7 @@ export class Archive {
     const key = `${BACKUPS}${id}.json.gz`;
     const backup = await this.#read<Backup>(key, BACKUP_SHAPE);
     if (backup.id !== id) throw new DamagedObject(this.store, key, `is corrupt: it contains backup ${backup.id}`);
-    return backup;
+    return { ...backup, topics: withInherited(backup.topics) };
   }
 
   writeBackup(backup: Backup): Promise<void> {

@@ -1,6 +1,7 @@
 /** Fixes what one pass of a backup contains: the cluster state, and an offset range of each partition. */
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsetsOnce } from '../../client/consume/offsets.ts';
@@ -9,8 +10,9 @@ import {
   SCHEDULED_MESSAGES_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
+import { areOfQueue } from '../copy/group-configs.ts';
 import { delayedMessageCount } from '../mirror/delayed-messages.ts';
-import { backupTimeMs } from './archive.ts';
+import { backupTimeMs, type ClusterState } from './archive.ts';
 import {
   currentTopicIds,
   type Job,
@@ -40,10 +42,17 @@ export async function takeSnapshot(pass: Pass, selected: readonly Topic[]): Prom
   if (isSelection) await reportUnselected(cluster, names, state, summary);
 
   const cutAfterMs = Math.floor(cluster.ports.clock.now());
-  const jobs = await captureOffsets(cluster, topics);
+  const jobs = await captureOffsets(cluster, topics, consumedByQueues(state));
   const existing = withoutDeleted(topics, new Set(jobs.map(({ topicId }) => topicId)), summary);
   const timeMs = chooseBackupTime(pass);
   return { topics: existing, jobs, state, pending, cutAfterMs, timeMs };
+}
+
+/** A queue without offsets reads the topic with its name. */
+function consumedByQueues({ groupConfigs, offsets }: ClusterState): Set<string> {
+  const queues = new Set(groupConfigs.filter(areOfQueue).map(({ group }) => group));
+  const consumed = offsets.filter(({ group, topic }) => queues.has(group) && topic !== retryTopicOf(group));
+  return new Set([...queues, ...consumed.map(({ topic }) => topic)]);
 }
 
 /** Returns the current time, or a later one if that is needed to keep the backups in order. */
@@ -72,8 +81,13 @@ export function countDelayedMessages(cluster: Cluster, topics: readonly string[]
 /**
  * Chooses the offset ranges to copy. If a transaction has a marker below any partition's cut offset, the ranges include
  * that whole transaction. Topics that have been deleted are left out.
+ * @param jobTopics the topics to which jobs are added
  */
-export async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promise<Job[]> {
+export async function captureOffsets(
+  cluster: Cluster,
+  topics: readonly Topic[],
+  jobTopics?: ReadonlySet<string>,
+): Promise<Job[]> {
   // The scheduler's log is copied first, before compaction can remove messages that are delivered after the cut. The
   // groups' log follows, before it loses the commits that are replaced after the cut.
   const urgency = ({ name }: Topic) => [GROUP_METADATA_TOPIC, SCHEDULED_MESSAGES_TOPIC].indexOf(name);
@@ -85,6 +99,10 @@ export async function captureOffsets(cluster: Cluster, topics: readonly Topic[])
   const cuts = await offsetsUnlessDeleted(cluster, all, LATEST_TIMESTAMP);
   await awaitCommitMarkers(cluster);
   const ends = await offsetsUnlessDeleted(cluster, all, LATEST_TIMESTAMP);
+
+  // A delayed job that has a retry or a letter in the backup must be in its own topic too, or it would be delivered again.
+  const withJobs = all.filter(({ topic }) => jobTopics?.has(topic));
+  for (const [name, offset] of await offsetsUnlessDeleted(cluster, withJobs, LATEST_TIMESTAMP)) ends.set(name, offset);
 
   // Read these end offsets last, so that the backup includes the transaction states, deliveries and schemas for all of
   // the other archived records.

@@ -5,6 +5,7 @@ import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { count, someOf } from '../../common/text/wording.ts';
 import { type CopyOutcome, CopySummary, deletedBefore } from '../copy/copy-summary.ts';
+import { topicsWithJobs } from '../copy/group-configs.ts';
 import { recordBackup } from '../health/last-backup.ts';
 import { SCHEDULER_PERMISSIONS } from '../mirror/delayed-messages.ts';
 import {
@@ -12,6 +13,7 @@ import {
   type ArchivedTopic,
   type Backup,
   backupId,
+  type ClusterState,
   missedOffsets,
   segmentsOf,
   totalBytes,
@@ -52,7 +54,7 @@ export interface BackupResult extends CopyOutcome {
   readonly totalBytes: number | null;
 }
 
-/** A backup makes another pass if compaction overtakes it. Each pass is shorter, so two are usually enough. */
+/** A backup makes another pass if compaction or a queue's retention overtakes it. Two are usually enough. */
 const MAX_PASSES = 4;
 /** Limits the omissions that a backup stores, because there can be one for each group. */
 const MAX_OMISSIONS = 20;
@@ -107,7 +109,7 @@ async function takePass(
 
   const copiedJobs = jobs.filter((job) => topicIds.has(job.topicId) && !unreadable.has(job.definition));
   const exposed = await exposedToCompaction(cluster, copiedJobs);
-  if (exposed.size > 0 && ++passes.count < MAX_PASSES) {
+  if ((exposed.size > 0 || lacksJobs(copiedJobs, snapshot.state)) && ++passes.count < MAX_PASSES) {
     passes.checkpoint = { ...checkpoint, logs: Object.fromEntries(jobs.map((job) => [partitionKey(job), job.log])) };
     return undefined;
   }
@@ -141,6 +143,12 @@ export async function beginPass(
   const previousId = ids.at(-1) ?? null;
   const isSelection = (options.topics ?? []).length > 0;
   return { cluster, clusterId, archive, options, isSelection, summary, ids, previousId, previous, omissions: [] };
+}
+
+/** Whether retention has deleted a queue's records before they were copied. Their retries may be beyond the cut. */
+function lacksJobs(jobs: readonly Job[], { groupConfigs, offsets }: ClusterState): boolean {
+  const ofQueues = topicsWithJobs(groupConfigs, offsets);
+  return jobs.some(({ topic, startOffset, log }) => ofQueues.has(topic) && log.startOffset > startOffset);
 }
 
 function countNewOffsets(jobs: readonly Job[], { newOffsets }: Passes): void {

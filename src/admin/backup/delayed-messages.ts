@@ -8,6 +8,7 @@ import {
   type CopyOfTarget,
   copyPending,
   findPending,
+  type MessageFilter,
   type SchedulerLog,
 } from '../copy/pending-messages.ts';
 import type { Cut } from './cut.ts';
@@ -15,8 +16,11 @@ import { readBatches, type SourcePartition, type SourceTopic } from './restore-s
 
 export interface DelayedMessages {
   readonly count: number;
-  /** Schedules the messages. Call it after the topics have been created, and before they are promoted. */
-  copyTo(cluster: Cluster): Promise<void>;
+  /**
+   * Schedules the messages. Call it after the topics have been created, and before they are promoted.
+   * @param filters by the topics' new names
+   */
+  copyTo(cluster: Cluster, filters: ReadonlyMap<string, MessageFilter>): Promise<void>;
 }
 
 /**
@@ -77,8 +81,8 @@ export async function findDelayedMessages(
 
   return {
     count,
-    async copyTo(cluster) {
-      for (const { log, copies, offsets } of found) await copyPending(cluster, log, copies, offsets);
+    async copyTo(cluster, filters) {
+      for (const { log, copies, offsets } of found) await copyPending(cluster, log, copies, offsets, filters);
     },
   };
 }

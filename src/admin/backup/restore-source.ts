@@ -341,7 +341,7 @@ function mergeTopics(
     return {
       ...topic,
       configs: ((isMainLater && oldTopic) || topic).configs,
-      inheritedLimits: ((isMainLater && oldTopic) || topic).inheritedLimits,
+      inherited: ((isMainLater && oldTopic) || topic).inherited,
       partitions,
       damaged: [],
       warnings,

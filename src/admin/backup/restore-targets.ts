@@ -14,6 +14,7 @@ import { someOf } from '../../common/text/wording.ts';
 import type { CopySummary } from '../copy/copy-summary.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
 import { hiddenTopics } from '../copy/hidden-topics.ts';
+import { ownConfigs } from '../copy/topic-configs.ts';
 import { readTopics, topicMatcher } from '../copy/topics.ts';
 import { adaptConfigs, listMirrorTopics, type NewMirrorTopic } from '../mirror/mirror-topics.ts';
 import { BackupError } from './archive.ts';
@@ -89,7 +90,7 @@ export function selectTargets(
     topic: {
       name: renames.get(topic.name) ?? topic.name,
       partitions: topic.partitions.length,
-      configs: new Map([...Object.entries(topic.configs), ...configs]),
+      configs: new Map([...ownConfigs(topic), ...configs]),
       mirror: RESTORE_MIRROR,
       source: `${topic.name} from ${identity}`,
       replicationFactor: options.replicationFactor,
@@ -201,11 +202,13 @@ export async function configureUnfinished(
   if (unfinished.size === 0) return new Map();
 
   const sources = new Map(targets.map(({ topic, source }) => [topic.name, source]));
-  const effective = new Map<string, ReadonlyMap<string, string>>();
+  const stored = new Map<string, ReadonlyMap<string, string>>();
   const altered = [];
-  for (const { name, configs } of await readTopics(cluster, (topic) => sources.has(topic))) {
-    const wanted = [...adaptConfigs(name, overrides).configs].filter(([key, value]) => configs[key] !== value);
-    effective.set(name, new Map([...Object.entries(configs), ...(unfinished.has(name) ? wanted : [])]));
+  for (const topic of await readTopics(cluster, (name) => sources.has(name))) {
+    const { name } = topic;
+    const configs = ownConfigs(topic);
+    const wanted = [...adaptConfigs(name, overrides).configs].filter(([key, value]) => configs.get(key) !== value);
+    stored.set(name, new Map([...configs, ...(unfinished.has(name) ? wanted : [])]));
     if (wanted.length === 0) continue;
     if (!unfinished.has(name)) {
       warn(`-c does not apply to ${name}, which is already writable; use samsa topic alter`);
@@ -229,7 +232,7 @@ export async function configureUnfinished(
     );
   }
 
-  return effective;
+  return stored;
 }
 
 /**

@@ -6,9 +6,9 @@
 
 import type { Acl } from '../../../protocol/acls.ts';
 import { joinBuffers } from '../../../protocol/samsa/mirror.ts';
+import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listGroups } from '../../client/groups/groups.ts';
-import { DEFAULT_RETENTION_MS } from '../../client/resources/retention.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { someOf } from '../../common/text/wording.ts';
@@ -33,20 +33,14 @@ import { hiddenTopics } from '../copy/hidden-topics.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import type { RegistrySnapshot } from '../copy/registry-snapshot.ts';
 import { copySchemas, originOf } from '../copy/schemas.ts';
-import { withOwnLimitsOnly, withSourceDefaults } from '../copy/topics.ts';
-import {
-  CLUSTER_SPECIFIC_NOTE,
-  checkMirrorSupport,
-  createMirrorTopic,
-  type NewMirrorTopic,
-  promoteTopics,
-} from '../mirror/mirror-topics.ts';
+import { readTopicDefaults } from '../copy/topic-configs.ts';
+import { checkMirrorSupport, createMirrorTopic, promoteTopics } from '../mirror/mirror-topics.ts';
 import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
 import type { Quota } from '../quotas.ts';
 import { Archive, BackupError, totalBytes } from './archive.ts';
 import { addGroupConfigs, addQuotas } from './cluster-state.ts';
 import { isArchive } from './maintenance.ts';
-import type { PartitionScan } from './partition-scan.ts';
+import { checkRetention, planTopics } from './restore-configs.ts';
 import { ownSchemasError } from './restore-conflicts.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import { planRestore } from './restore-plan.ts';
@@ -60,6 +54,7 @@ import {
   selectTargets,
   type Target,
 } from './restore-targets.ts';
+import { RestoredQueue } from './restored-queue.ts';
 import { tierSource } from './tier-source.ts';
 import { transferEach } from './transfer.ts';
 import { deleteUnused } from './unused-topics.ts';
@@ -83,7 +78,8 @@ export interface RestoreResult extends CopyOutcome {
   readonly delayedMessages: number;
 }
 
-const NEVER_RESTORED = `${CLUSTER_SPECIFIC_NOTE}, and a backup has no broker configs, passwords or open transactions`;
+const NEVER_RESTORED =
+  'replication, preallocate and tiering follow the defaults of this cluster, and a backup has no broker configs, passwords or open transactions';
 
 type RestorePlan = Awaited<ReturnType<typeof planRestore>>;
 type ExistingTopics = Awaited<ReturnType<typeof findUnfinished>>;
@@ -100,7 +96,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   // If an interrupted run had begun to promote the topics, it has already copied everything.
   const { unfinished, isPromoting, deleted } = existing;
   if (!isPromoting) await checkLocalQueues(context);
-  const missing = isPromoting ? [] : await validateMissingTopics(context, existing);
+  const replicationFactors = isPromoting ? new Map() : await validateNewTopics(context, existing);
 
   const plan = await planRestore(context);
   const topics = describeTopics(targets, plan);
@@ -111,20 +107,20 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const groups = new Set(plan.offsets.map(({ group }) => group));
   if (!isPromoting) skipGroups(context, plan, groups, await groupsInUse(cluster, plan.offsets));
   const groupConfigs = await selectGroupConfigs(context, plan, groups);
-  const queueTopics = restoredQueueTopics(plan, groups, groupConfigs);
+  const queues = restoredQueues(plan, groups, groupConfigs);
+  const destination = { defaults: await readTopicDefaults(cluster), queueTopics: topicsWithJobs(queues, plan.offsets) };
+  const created = planTopics(context, replicationFactors, destination);
 
   // The steps from here on change the cluster, unless this is a dry run.
   const resumed = await configureUnfinished(context, unfinished);
-  checkRetention(context, plan, queueTopics, resumed, isPromoting);
+  const configs = new Map([...resumed, ...created.map((topic) => [topic.name, topic.configs] as const)]);
+  checkRetention(context, plan.cut, destination, configs, isPromoting);
   const schemaRecords = await restoreSchemas(context, plan);
 
   if (options.dryRun !== true) {
     options.signal.throwIfAborted();
     if (!isPromoting) {
-      const replaced = await deleteUnusedTopics(context, existing);
-      const created = [...missing, ...replaced].map((topic) =>
-        queueTopics.has(topic.name) ? sparingJobs(context, topic) : topic,
-      );
+      for (const name of existing.unused.keys()) await deleteUnused(cluster, name);
       // Retention spares jobs only once their queue has its configs.
       await addGroupConfigs(cluster, groupConfigs, summary.omit);
       // Create the ACLs first, so that the restored records are never readable without them.
@@ -132,8 +128,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       for (const topic of created) await createMirrorTopic(cluster, topic);
       await copyRecords(context, plan);
       await addQuotas(cluster, plan.quotas, summary.omit);
-      await plan.delayed.copyTo(cluster);
-      await restoreGroupOffsets(context, plan, groups);
+      await restoreProgress(context, plan, groups, queues);
     }
     await promoteTopics(cluster, isPromoting ? [...unfinished] : names);
   }
@@ -166,23 +161,18 @@ async function openSource(store: Store, options: RestoreOptions): Promise<Restor
   return isBackup ? backupSource(archive, contents, options) : tierSource(store, signal, partitionCounts);
 }
 
-/** Returns the target topics that do not exist yet. Rejects if one of them could not be created. */
-async function validateMissingTopics(
+/** Returns the replication factor of each topic to create. Rejects if a missing one could not be created. */
+async function validateNewTopics(
   { cluster, targets }: RestoreContext,
   { unfinished, unused }: ExistingTopics,
-): Promise<NewMirrorTopic[]> {
-  const missing: NewMirrorTopic[] = [];
+): Promise<Map<string, number>> {
+  const factors = new Map<string, number>();
   for (const { topic } of targets) {
-    const exists = unfinished.has(topic.name) || unused.has(topic.name);
-    if (!exists) missing.push(await validateTopic(cluster, topic));
+    const { name, replicationFactor } = topic;
+    if (unused.has(name)) factors.set(name, replicationFactor ?? unused.get(name)!);
+    else if (!unfinished.has(name)) factors.set(name, await createMirrorTopic(cluster, topic, { validateOnly: true }));
   }
-  return missing;
-}
-
-/** Checks that the topic can be created, and returns it with the configs to create it with. */
-async function validateTopic(cluster: Cluster, topic: NewMirrorTopic): Promise<NewMirrorTopic> {
-  const effective = await createMirrorTopic(cluster, topic, { validateOnly: true });
-  return { ...topic, configs: withSourceDefaults(topic.configs, effective) };
+  return factors;
 }
 
 function describeTopics(targets: readonly Target[], plan: RestorePlan): RestoreResult['topics'] {
@@ -228,88 +218,47 @@ async function selectGroupConfigs(
   return newConfigs.filter(({ configs }) => Object.keys(configs).length > 0);
 }
 
-/** The topics of the queues that get their offsets or configs from this restore. */
-function restoredQueueTopics(
-  { groupConfigs, offsets }: RestorePlan,
+/** The queues that get their offsets or configs from this restore. */
+function restoredQueues(
+  { groupConfigs }: RestorePlan,
   groups: ReadonlySet<string>,
   added: readonly GroupConfigs[],
-): Set<string> {
-  return topicsWithJobs([...groupConfigs.filter(({ group }) => groups.has(group)), ...added], offsets);
-}
-
-/** Whether the original topic itself, or `-c`, sets a config. */
-function setsLimit({ source }: Target, key: string, { configs }: RestoreOptions): boolean {
-  return configs?.has(key) === true || (key in source.configs && source.inheritedLimits?.includes(key) !== true);
-}
-
-function sparingJobs({ targets, options, summary }: RestoreContext, topic: NewMirrorTopic): NewMirrorTopic {
-  const target = targets.find((each) => each.topic.name === topic.name)!;
-  const configs = withOwnLimitsOnly(topic.configs, (key) => setsLimit(target, key, options));
-  if (target.source.inheritedLimits?.some((key) => !configs.has(key))) {
-    summary.note("the topics of queues get this cluster's default retention, because their own would delete jobs");
-  }
-  return { ...topic, configs };
+): GroupConfigs[] {
+  const all = [...groupConfigs.filter(({ group }) => groups.has(group)), ...added].filter(areOfQueue);
+  return [...new Map(all.map((each) => [each.group, each])).values()];
 }
 
 /**
- * Throws if retention would delete restored records at its next check, unless the operator has accepted that.
- * @param queueTopics the topics in which the default retention deletes only finished jobs
- * @param resumed the configs of the topics that an interrupted run has created
- * @param isPromoting whether that run has copied everything. Its topics must become writable in any case.
+ * Copies the delayed messages and commits the offsets of `groups`, without forking a job of the `queues`. Skips the
+ * groups whose offsets could not be committed.
  */
-function checkRetention(
-  { cluster, targets, options, summary }: RestoreContext,
-  { cut }: RestorePlan,
-  queueTopics: ReadonlySet<string>,
-  resumed: ReadonlyMap<string, ReadonlyMap<string, string>>,
-  isPromoting: boolean,
-): void {
-  const old = targets.filter(({ source, topic }) => {
-    const scans = source.partitions.map((each) => cut.scans.get(each)!);
-    return hasExpiredRecords(resumed.get(topic.name) ?? topic.configs, scans, cluster.ports.clock.now());
-  });
-  const spared = old.filter((each) => queueTopics.has(each.topic.name) && !setsLimit(each, 'retention.ms', options));
-  if (spared.length > 0) {
-    const names = someOf(spared.map(({ topic }) => topic.name));
-    summary.warn(
-      `retention keeps the old jobs in ${names} only while they are unfinished. To keep all, set retention.ms=-1`,
-    );
-  }
-
-  const expired = old.filter((each) => !spared.includes(each));
-  if (expired.length === 0) return;
-
-  const names = someOf(expired.map(({ topic }) => topic.name));
-  const problem = `records of ${names} are older than their topic's retention, which deletes them within minutes`;
-  if (options.allowExpired === true || isPromoting) {
-    summary.warn(problem);
-    return;
-  }
-
-  throw new BackupError(
-    `${problem}. To keep them, add -c retention.ms=-1, which applies to all restored topics. ` +
-      'To let retention delete them, add --allow-expired',
+async function restoreProgress(
+  context: RestoreContext,
+  plan: RestorePlan,
+  groups: Set<string>,
+  queueConfigs: readonly GroupConfigs[],
+): Promise<void> {
+  const { cluster, targets, options, summary } = context;
+  const kept = targets.filter(({ source, topic }) => source.name === topic.name);
+  const scans = new Map(
+    kept.map(({ source }) => [source.name, source.partitions.map((each) => plan.cut.scans.get(each)!)]),
   );
-}
+  const others = new Set(await otherTopics(cluster, kept));
+  const topics = { scans, others, signal: options.signal, warn: summary.warn };
+  const positions = Map.groupBy(
+    plan.offsets.filter(({ group }) => groups.has(group)),
+    ({ group }) => group,
+  );
+  const queues = queueConfigs.map((each) => new RestoredQueue(each, positions.get(each.group) ?? [], topics));
 
-/** Deletes the empty topics that the restore replaces, and returns the topics to create in their place. */
-async function deleteUnusedTopics(
-  { cluster, targets }: RestoreContext,
-  { unused }: ExistingTopics,
-): Promise<NewMirrorTopic[]> {
-  const replaced: NewMirrorTopic[] = [];
-  for (const { topic } of targets.filter((each) => unused.has(each.topic.name))) {
-    await deleteUnused(cluster, topic.name);
-    const replicationFactor = topic.replicationFactor ?? unused.get(topic.name);
-    replaced.push(await validateTopic(cluster, { ...topic, replicationFactor }));
-  }
-  return replaced;
-}
+  for (const queue of queues) await queue.readLetters();
+  await plan.delayed.copyTo(
+    cluster,
+    new Map(queues.map((queue) => [retryTopicOf(queue.name), queue.keepsRetry.bind(queue)])),
+  );
+  for (const queue of queues) positions.set(queue.name, await queue.positions());
 
-/** Commits the offsets of `groups`, and skips the groups whose offsets could not be committed. */
-async function restoreGroupOffsets(context: RestoreContext, plan: RestorePlan, groups: Set<string>): Promise<void> {
-  const positions = plan.offsets.filter(({ group }) => groups.has(group));
-  const skipped = await writeGroupOffsets(context.cluster, positions);
+  const skipped = await writeGroupOffsets(cluster, [...positions.values()].flat());
   skipGroups(context, plan, groups, skipped);
 }
 
@@ -409,16 +358,6 @@ async function restoreSchemas(context: RestoreContext, { schemas: archived }: Re
   notCopied.forEach(summary.note);
   if (omission !== undefined) summary.omit(omission);
   return records.length;
-}
-
-function hasExpiredRecords(
-  configs: NewMirrorTopic['configs'],
-  scans: readonly PartitionScan[],
-  nowMs: number,
-): boolean {
-  const retentionMs = Number(configs.get('retention.ms') ?? DEFAULT_RETENTION_MS);
-  if (retentionMs < 0 || configs.get('cleanup.policy')?.includes('delete') === false) return false;
-  return scans.some(({ firstTimestampMs = -1 }) => firstTimestampMs >= 0 && nowMs - firstTimestampMs > retentionMs);
 }
 
 async function copyRecords({ cluster, targets, options }: RestoreContext, { cut, endOf }: RestorePlan): Promise<void> {

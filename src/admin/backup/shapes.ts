@@ -71,6 +71,7 @@ export const BACKUP_SHAPE = object({
       topicId: uuid,
       role: matching(/^(?:data|schemas|history)$/),
       configs: map(text),
+      inherited: optional(list(text)),
       inheritedLimits: optional(list(text)),
       partitions: list(object({ ...log, cutOffset: count })),
     }),

@@ -170,6 +170,7 @@ function topicOf(
     topicId,
     role: 'data',
     configs: { 'retention.ms': '-1', 'retention.bytes': '-1' },
+    inherited: [],
     partitions,
     damaged,
     warnings,

@@ -10,6 +10,7 @@ import { leadersBytes } from '../../client/resources/log-dirs.ts';
 import { deleteTopics } from '../../client/resources/topics.ts';
 import { scheduledCount } from '../../client/samsa/scheduling.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';
+import { ownConfigs } from '../copy/topic-configs.ts';
 import { readTopics } from '../copy/topics.ts';
 import { BackupError } from './archive.ts';
 
@@ -49,7 +50,7 @@ export async function deleteUnused(cluster: Cluster, name: string): Promise<void
     const [deleted] = await deleteTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [name]);
     throwIfFailed(deleted!, `Replacing the empty topic ${name}`);
   } catch (failure) {
-    await setLimit(before?.configs[SIZE_LIMIT] ?? null);
+    await setLimit((before && ownConfigs(before).get(SIZE_LIMIT)) ?? null);
     throw failure;
   }
   await awaitLimit(cluster, name, undefined);

@@ -15,9 +15,11 @@ import {
   foreignReader,
   headerCountOf,
   messageKey,
+  messageValue,
   SCHEDULER_SHARE,
   SchedulerRecordType,
 } from '../../../protocol/samsa/scheduler-log.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
 import { partitionKey, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { scheduledCountsOnce } from '../../client/samsa/scheduling.ts';
@@ -68,6 +70,11 @@ export interface CopyOfTarget {
 
 /** The copied partitions, by the `partitionKey` of their originals. */
 export type Copies = ReadonlyMap<string, CopyOfTarget>;
+
+export type PendingMessage = Decoded<typeof messageValue>;
+
+/** Returns whether a message is to be copied. */
+export type MessageFilter = (message: PendingMessage) => boolean;
 
 /** Whether a producer's batch at `baseSequence` is not newer than one at `lastSequence`. Sequences wrap at 2^31. */
 export function isAtOrBefore(baseSequence: number, lastSequence: number | undefined): boolean {
@@ -243,12 +250,14 @@ export async function lackOfRoom(cluster: Cluster, needed: number, targets: read
  * Schedules messages in the mirror partitions, in their original order. It is safe to repeat until the promotion.
  * Resolves with the number of messages, which is lower than requested if the source has compacted some away.
  * @param offsets the result of `findPending`
+ * @param filters by the names of the mirror topics
  */
 export async function copyPending(
   cluster: Cluster,
   log: SchedulerLog,
   copies: Copies,
   offsets: Float64Array,
+  filters?: ReadonlyMap<string, MessageFilter>,
 ): Promise<number> {
   let next = 0;
   let copied = 0;
@@ -270,6 +279,7 @@ export async function copyPending(
         while (offsets[next]! < offset) next++;
         const place = offsets[next] === offset && value !== null && copies.get(partitionKey(targetOf(value)))?.place;
         if (!place) continue;
+        if (filters?.get(place.topic)?.(codec(messageValue, 0).decode(foreignReader(value))) === false) continue;
 
         const request = getOrInsert(requests, place, () => ({ records: [], bytes: 0 }));
         const bytes = OBJECT_BYTES * (1 + headerCountOf(value)) + (key?.length ?? 0) + value.length;

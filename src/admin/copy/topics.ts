@@ -6,33 +6,14 @@ import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import type { DescribedConfig } from '../../client/resources/configs.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
-import { findTopicKey } from '../../common/config/topic-keys.ts';
 import { globMatcher } from '../topic-patterns.ts';
+import { INHERITED_KEYS, KAFKA_DEFAULTS, type TopicConfigs } from './topic-configs.ts';
 
-export interface TopicDefinition {
+export interface TopicDefinition extends TopicConfigs {
   readonly name: string;
   readonly topicId: string;
   readonly partitions: number;
-  /** The topic's config overrides, plus those `INHERITED_KEYS` for which the brokers have a non-default value. */
-  readonly configs: Readonly<Record<string, string>>;
-  /** The `RETENTION_KEYS` in `configs` that the topic has from its brokers. Absent if there are none. */
-  readonly inheritedLimits?: readonly string[] | undefined;
 }
-
-const RETENTION_KEYS = ['retention.ms', 'retention.bytes'];
-
-/**
- * These configs determine which records a topic keeps or accepts, so the destination's defaults must not replace them.
- */
-const INHERITED_KEYS: ReadonlySet<string> = new Set([
-  'cleanup.policy',
-  'delete.retention.ms',
-  'max.compaction.lag.ms',
-  'max.message.bytes',
-  'message.timestamp.type',
-  'min.compaction.lag.ms',
-  ...RETENTION_KEYS,
-]);
 
 const TOPICS_PER_REQUEST = 200;
 
@@ -58,13 +39,11 @@ export async function userTopicNames(cluster: Cluster): Promise<string[]> {
  * Returns the matching topics that the user is authorized to describe, sorted by name. Rejects if the user is not
  * authorized to describe their configs.
  * @param systemTopics the system topics to consider; all other system topics are omitted
- * @param withDefaults whether to also include the `INHERITED_KEYS` that still have Kafka's default value
  */
 export function readTopics(
   cluster: Cluster,
   matches: (name: string) => boolean,
   systemTopics: readonly string[] = [],
-  { withDefaults = false } = {},
 ): Promise<TopicDefinition[]> {
   const system = new SystemTopics(SCHEMAS_TOPIC);
   return cluster.retrying(async () => {
@@ -75,7 +54,7 @@ export function readTopics(
       .sort((a, b) => (a.name < b.name ? -1 : 1));
     for (const topic of topics) throwIfFailed(topic, `topic ${topic.name}`);
 
-    const configs = new Map<string, Pick<TopicDefinition, 'configs' | 'inheritedLimits'>>();
+    const configs = new Map<string, TopicConfigs>();
     for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST) {
       const resources = topics
         .slice(at, at + TOPICS_PER_REQUEST)
@@ -84,18 +63,9 @@ export function readTopics(
         // The topic was deleted after it was listed, so skip it.
         if (result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
         throwIfFailed({ errorCode: result.errorCode }, `DescribeConfigs for topic ${result.resourceName}`);
-        const copied = result.configs.filter(
-          (each) => isCopied(each) || (withDefaults && INHERITED_KEYS.has(each.name)),
-        );
-        const inheritedLimits = copied
-          .filter(
-            ({ name, configSource }) => RETENTION_KEYS.includes(name) && configSource !== ConfigSource.TOPIC_CONFIG,
-          )
-          .map(({ name }) => name);
-        configs.set(result.resourceName, {
-          configs: valuesOf(copied),
-          ...(inheritedLimits.length > 0 && { inheritedLimits }),
-        });
+        const copied = result.configs.filter(isCopied);
+        const inherited = copied.filter(({ configSource }) => configSource !== ConfigSource.TOPIC_CONFIG);
+        configs.set(result.resourceName, { configs: valuesOf(copied), inherited: inherited.map(({ name }) => name) });
       }
     }
 
@@ -106,38 +76,12 @@ export function readTopics(
   });
 }
 
-/**
- * For each of the `INHERITED_KEYS` that `configs` omits, adds Kafka's default value if the destination cluster uses a
- * different default.
- * @param effective the configs that the topic would have in the destination
- */
-export function withSourceDefaults(
-  configs: ReadonlyMap<string, string>,
-  effective: Readonly<Record<string, string>>,
-): Map<string, string> {
-  const defaults = [...INHERITED_KEYS].map((key) => [key, String(findTopicKey(key)!.default)] as const);
-  return new Map([...defaults.filter(([key, value]) => (effective[key] ?? value) !== value), ...configs]);
-}
-
-/**
- * The configs for a copy of a queue's topic. The copy must not store a limit that the original only inherits, because a
- * topic's own limit deletes unfinished jobs (ADR 0335).
- */
-export function withOwnLimitsOnly(
-  configs: ReadonlyMap<string, string>,
-  isOwn: (key: string) => boolean,
-): Map<string, string> {
-  return new Map(
-    [...configs].filter(([key, value]) => !RETENTION_KEYS.includes(key) || Number(value) < 0 || isOwn(key)),
-  );
-}
-
 function isCopied({ name, value, configSource }: DescribedConfig): boolean {
   if (configSource === ConfigSource.TOPIC_CONFIG) return true;
-  if (!INHERITED_KEYS.has(name)) return false;
+  if (!INHERITED_KEYS.includes(name)) return false;
   // Also compare the value, because brokers label a value derived from `log.retention.hours` or `log.retention.minutes`
   // as a default.
-  return configSource !== ConfigSource.DEFAULT_CONFIG || value !== findTopicKey(name)?.default;
+  return configSource !== ConfigSource.DEFAULT_CONFIG || value !== KAFKA_DEFAULTS[name];
 }
 
 /**

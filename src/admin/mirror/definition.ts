@@ -9,7 +9,6 @@ import { alterConfigs } from '../../client/resources/configs.ts';
 import { MIRROR_CLIENT_ID, MIRROR_FIELDS, type MirrorField, mirrorKey } from '../../common/config/mirror-keys.ts';
 import { topicMatcher } from '../copy/topics.ts';
 import { ALL_BROKERS } from '../excluded-brokers.ts';
-import { CLUSTER_SPECIFIC_NOTE } from './mirror-topics.ts';
 
 export interface MirrorDefinition {
   /** The client properties for the source, including `bootstrap.servers` and any credentials. */
@@ -59,7 +58,7 @@ export function neverMirrored(definition?: MirrorDefinition): string[] {
     ...(topics.length + excludedTopics.length > 0 ? ['topics that --topics and --exclude-topics do not select'] : []),
     ...(acls === 'none' ? ['ACLs, because of --no-acls'] : []),
     ...(schemasTopic === null ? ['schemas, because of --no-schemas'] : []),
-    `${CLUSTER_SPECIFIC_NOTE}; users, quotas, cluster ACLs, the settings of queues that have never run and anything that ACLs hide from the mirror are never copied`,
+    'replication, min.insync.replicas, preallocate and tiering follow the defaults of this cluster; users, quotas, cluster ACLs, the settings of queues that have never run and anything that ACLs hide from the mirror are never copied',
   ];
 }
 

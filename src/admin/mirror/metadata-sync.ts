@@ -10,7 +10,15 @@ import { isPortableConfig } from '../../common/config/topic-keys.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { count, someOf } from '../../common/text/wording.ts';
 import { topicsOfLocalQueues } from '../copy/group-configs.ts';
-import { forbiddenTopics, readTopics, type TopicDefinition, withOwnLimitsOnly } from '../copy/topics.ts';
+import {
+  type Configs,
+  describePinned,
+  ownConfigs,
+  pinnedConfigs,
+  RETENTION_KEYS,
+  readTopicDefaults,
+} from '../copy/topic-configs.ts';
+import { forbiddenTopics, readTopics, type TopicDefinition } from '../copy/topics.ts';
 import { addPartitions } from '../partitions.ts';
 import { AclSync } from './acl-sync.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
@@ -93,10 +101,8 @@ export class MetadataSync {
     const mayCreate = selectsTopic(definition);
     const leftOut = new Set<string>();
     const matches = (name: string): boolean => (selects(name) && name !== localSchemasTopic) || !leftOut.add(name);
-    const topics = await this.#withoutForeignQueues(
-      await readTopics(source, matches, [], { withDefaults: true }),
-      result,
-    );
+    const topics = await this.#withoutForeignQueues(await readTopics(source, matches), result);
+    const defaults = await readTopicDefaults(this.#options.destination);
     const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);
 
     // Copy ACLs and schemas first, so that no record becomes readable before its ACLs and schema are in place.
@@ -112,7 +118,7 @@ export class MetadataSync {
     for (const topic of topics) {
       if (slices?.isOver) await slices.pause();
       if ((isProtected && mayCreate(topic.name)) || localTopic(topic.name)) {
-        await attempt(`topic ${topic.name}`, this.#syncTopic(topic, result));
+        await attempt(`topic ${topic.name}`, this.#syncTopic(topic, defaults, result));
       }
     }
 
@@ -128,10 +134,14 @@ export class MetadataSync {
       problems: result.problems,
     };
     const { groups = [], shared, queueTopics } = (await attempt('group offsets', syncGroups(sync))) ?? {};
-    for (const topic of topics) {
+    const pinned = new Map<string, ReadonlyMap<string, string>>();
+    for (const topic of topics.filter((each) => this.#copyOf(each))) {
       if (slices?.isOver) await slices.pause();
-      await attempt(`topic ${topic.name}`, this.#syncConfigs(topic, queueTopics));
+      const added = pinnedConfigs(topic, defaults, queueTopics?.has(topic.name));
+      pinned.set(topic.name, added);
+      await attempt(`topic ${topic.name}`, this.#syncConfigs(topic, added, queueTopics !== undefined));
     }
+    result.notes.push(...describePinned(pinned));
     result.copied.groups = groups.length;
     await copyAcls(ResourceType.GROUP, groups, (group) => shared?.has(group) ?? true);
 
@@ -214,13 +224,14 @@ export class MetadataSync {
     return state?.mirror === this.#options.mirror && state.source === topicId ? local : undefined;
   }
 
-  async #syncTopic(topic: TopicDefinition, { notes }: SyncResult): Promise<void> {
+  async #syncTopic(topic: TopicDefinition, defaults: Configs, { notes }: SyncResult): Promise<void> {
     const { mirror, destination, localTopic } = this.#options;
     const { name, partitions, topicId: source } = topic;
-    const { configs, changes: adapted } = adaptConfigs(name, new Map(Object.entries(topic.configs)));
-    notes.push(...adapted);
+    const own = ownConfigs(topic);
+    notes.push(...adaptConfigs(name, own).changes);
     const local = localTopic(name);
     if (local === undefined) {
+      const configs = new Map([...own, ...pinnedConfigs(topic, defaults)]);
       const startOffsets = await this.#startOffsets(topic);
       await createMirrorTopic(destination, { name, partitions, configs, mirror, source, startOffsets });
       return;
@@ -233,19 +244,18 @@ export class MetadataSync {
     if (local.partitions < partitions) await addPartitions(destination, name, partitions);
   }
 
-  /** @param queueTopics the topics of the source's queues. If they are unknown, inherited limits stay as they are. */
-  async #syncConfigs(topic: TopicDefinition, queueTopics: ReadonlySet<string> | undefined): Promise<void> {
+  /** @param knowsQueues whether the topics of the source's queues are known. If not, inherited limits stay as they are. */
+  async #syncConfigs(topic: TopicDefinition, pinned: ReadonlyMap<string, string>, knowsQueues: boolean): Promise<void> {
     const { destination } = this.#options;
-    const { name, inheritedLimits = [] } = topic;
+    const { name } = topic;
     const local = this.#copyOf(topic);
     if (local === undefined) return;
 
-    const isOwn = (key: string): boolean => !inheritedLimits.includes(key);
-    const all = adaptConfigs(name, new Map(Object.entries(topic.configs))).configs;
-    const configs = queueTopics?.has(name) ? withOwnLimitsOnly(all, isOwn) : all;
+    const own = ownConfigs(topic);
+    const { configs } = adaptConfigs(name, new Map([...own, ...pinned]));
     const changes = [...new Set([...configs.keys(), ...local.configs.keys()])]
       .filter((key) => isPortableConfig(key) && configs.get(key) !== local.configs.get(key))
-      .filter((key) => queueTopics !== undefined || isOwn(key))
+      .filter((key) => knowsQueues || own.has(key) || !RETENTION_KEYS.includes(key))
       .map((key) => ({ name: key, value: configs.get(key) ?? null }));
     if (changes.length > 0) await alterConfigs(destination, { type: ConfigResourceType.TOPIC, name }, changes);
   }

@@ -22,8 +22,7 @@ import { count, someOf } from '../../common/text/wording.ts';
 import { deletedBefore } from '../copy/copy-summary.ts';
 import { sendMirrorOperation } from './partition-writer.ts';
 
-export const CLUSTER_SPECIFIC_NOTE =
-  'replication, min.insync.replicas, preallocate and tiering follow the defaults of this cluster';
+export const MIN_ISR = 'min.insync.replicas';
 /** The number of gaps that a topic's config lists. */
 export const MAX_GAPS = 20;
 /** Limits how many partitions are stopped at once, because each may have many open transactions to abort. */
@@ -41,6 +40,8 @@ export interface NewMirrorTopic {
   readonly source: string;
   /** The replication factor. Defaults to the cluster's default replication factor. */
   readonly replicationFactor?: number | undefined;
+  /** The topic's own `min.insync.replicas`, if it is to have one. */
+  readonly minIsr?: string | undefined;
   /** The source's log start offset in each partition. Records that are deleted after that are reported as a gap. */
   readonly startOffsets?: readonly number[] | undefined;
 }
@@ -98,21 +99,21 @@ export async function checkMirrorSupport(cluster: Cluster): Promise<void> {
 }
 
 /**
- * Creates a mirror topic, and resolves with its effective configs. Rejects with TOPIC_ALREADY_EXISTS if the name is
+ * Creates a mirror topic, and resolves with its replication factor. Rejects with TOPIC_ALREADY_EXISTS if the name is
  * taken.
  */
 export async function createMirrorTopic(
   cluster: Cluster,
   topic: NewMirrorTopic,
   { validateOnly = false } = {},
-): Promise<Record<string, string>> {
+): Promise<number> {
   const created = await createTopic(cluster, mirrorTopicRequest(topic), { validateOnly });
   throwIfFailed(created, `topic ${topic.name}`);
-  return Object.fromEntries((created.configs ?? []).map((config) => [config.name, config.value ?? '']));
+  return created.replicationFactor;
 }
 
 export function mirrorTopicRequest(topic: NewMirrorTopic): NewTopic {
-  const { name, partitions, configs, mirror, source, replicationFactor = -1, startOffsets } = topic;
+  const { name, partitions, configs, mirror, source, replicationFactor = -1, minIsr, startOffsets } = topic;
   // Brokers act on the records of system topics, so a source or an archive must not supply them.
   if (new SystemTopics(SCHEMAS_TOPIC).has(name)) {
     throw new KafkaError('INVALID_TOPIC_EXCEPTION', `${name} is a system topic, and cannot be mirrored or restored`);
@@ -123,6 +124,7 @@ export function mirrorTopicRequest(topic: NewMirrorTopic): NewTopic {
     replicationFactor,
     configs: {
       ...Object.fromEntries(adaptConfigs(name, configs).configs),
+      ...(minIsr !== undefined && { [MIN_ISR]: minIsr }),
       [MIRROR_TOPIC_KEYS.name]: mirror,
       [MIRROR_TOPIC_KEYS.source]: source,
       ...(startOffsets && { [MIRROR_TOPIC_KEYS.startOffsets]: startOffsets.join() }),

@@ -15,9 +15,11 @@ import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { randomUuid } from '../../common/platform/random.ts';
 import { shellCommand, someOf } from '../../common/text/wording.ts';
+import { readGroups } from '../backup/cluster-state.ts';
 import { type CopyOutcome, CopySummary } from '../copy/copy-summary.ts';
-import { topicsOfLocalQueues } from '../copy/group-configs.ts';
+import { topicsOfLocalQueues, topicsWithJobs } from '../copy/group-configs.ts';
 import { hiddenDataTopics } from '../copy/hidden-topics.ts';
+import { describePinned, pinnedConfigs, readTopicDefaults } from '../copy/topic-configs.ts';
 import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
 import {
   checkUnprivileged,
@@ -117,6 +119,7 @@ export async function startMirror(
     adaptConfigs(topic.name, new Map(Object.entries(topic.configs))).changes.forEach(summary.omit);
   }
   if (canCheck) {
+    (await plannedPins(cluster, source, topics ?? [])).forEach(summary.warn);
     (await delayedMessageWarnings(source, cluster, topics?.map((topic) => topic.name) ?? [])).forEach(summary.warn);
   }
   neverMirrored(definition).forEach(summary.note);
@@ -126,6 +129,18 @@ export async function startMirror(
   const fields = { definition: text, ...NO_PROMOTION_REQUEST, stopping: null };
   await setMirrorFields(cluster, name, fields, { validateOnly: dryRun });
   return { topics, ...summary.result };
+}
+
+/** Describes the inherited values that the mirror's topics will store. */
+async function plannedPins(cluster: Cluster, source: Cluster, topics: readonly TopicDefinition[]): Promise<string[]> {
+  const defaults = await readTopicDefaults(cluster);
+  const affected = topics.filter((topic) => pinnedConfigs(topic, defaults).size > 0);
+  if (affected.length === 0) return [];
+
+  // The mirror's status reports the groups that cannot be read.
+  const { groupConfigs, offsets } = await readGroups(source, new Set(topics.map(({ name }) => name)), () => {});
+  const queueTopics = topicsWithJobs(groupConfigs, offsets);
+  return describePinned(affected.map((each) => [each.name, pinnedConfigs(each, defaults, queueTopics.has(each.name))]));
 }
 
 /**

@@ -2,6 +2,7 @@ import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constant
 import type { MirrorReport, PromotionSummary } from '../../../protocol/samsa/broker-reports.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { lackOfRoom } from '../../admin/copy/pending-messages.ts';
+import { DEFAULTING_KEYS } from '../../admin/copy/topic-configs.ts';
 import { NO_PROMOTION_REQUEST, neverMirrored, removeMirror, setMirrorFields } from '../../admin/mirror/definition.ts';
 import {
   copyDelayedMessages,
@@ -59,6 +60,7 @@ export class MirrorCoordinator {
    * is inherited: its age is unknown, so it does not prove that the command is still running.
    */
   #heartbeat: { readonly value: string | undefined; readonly seenAtMs: number; readonly isInherited: boolean };
+  #defaults: string | undefined;
   #wake = (): void => {};
 
   constructor(
@@ -113,6 +115,12 @@ export class MirrorCoordinator {
     if (value !== this.#heartbeat.value) {
       this.#heartbeat = { value, seenAtMs: this.#ports.clock.monotonic(), isInherited: false };
     }
+
+    // The topics may have to store the source's retention before this cluster's new default deletes their records.
+    const configs = this.#ports.metadata.image().configs(ConfigResourceType.BROKER, '');
+    const defaults = DEFAULTING_KEYS.map((key) => configs.get(key)).join();
+    if (defaults !== (this.#defaults ?? defaults)) this.#wake();
+    this.#defaults = defaults;
 
     const promoting = this.#field('promoting');
     if (promoting === this.#promoting) return;

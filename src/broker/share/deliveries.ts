@@ -3,6 +3,7 @@
  * inspect queues (ADR 0053).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { MAX_COPIED_STATES } from '../../../protocol/samsa/queues.ts';
 import { type StateBatch, UNINITIALIZED } from '../coordinator/share/persister.ts';
 import { combineBatches } from '../coordinator/share/state-batches.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -11,8 +12,6 @@ import { isComplete, isMoving, NEVER, RecordState, type Run, sizeOf, Window } fr
 
 const { AVAILABLE, ACQUIRED, ARCHIVING } = RecordState;
 const MAX_LISTED = 20;
-/** The largest value of `group.share.partition.max.record.locks`. */
-const MAX_STATES = 10_000;
 
 /**
  * Builds the `startOffset`, `deliveries` and `states` fields of DescribeShareGroupOffsets. Uses the persisted state if the group
@@ -76,8 +75,8 @@ function describe({ runs, startOffset }: Pick<Window, 'runs' | 'startOffset'>, w
 }
 
 function statesOf(runs: readonly Run[], startOffset: number): StateBatch[] {
-  const states = combineBatches(runs.flatMap(stateOf), startOffset).slice(0, MAX_STATES);
-  return unfinishedCount(states) > MAX_STATES
+  const states = combineBatches(runs.flatMap(stateOf), startOffset).slice(0, MAX_COPIED_STATES);
+  return unfinishedCount(states) > MAX_COPIED_STATES
     ? states.filter(({ deliveryState }) => isComplete(deliveryState))
     : states;
 }
@@ -130,7 +129,10 @@ export function checkStates(startOffset: number, states: readonly StateBatch[]):
     deliveryCount >= 0 &&
     // Archiving records are excluded, because each of them would become a dead letter.
     (deliveryState === AVAILABLE || isComplete(deliveryState));
-  const isSmall = states.length <= MAX_STATES && unfinishedCount(states) <= MAX_STATES;
+  const isSmall = states.length <= MAX_COPIED_STATES && unfinishedCount(states) <= MAX_COPIED_STATES;
   if (states.length === 0 || (startOffset >= 0 && isSmall && states.every(isValid))) return undefined;
-  return new KafkaError('INVALID_REQUEST', `expected at most ${MAX_STATES} valid record states in ascending order`);
+  return new KafkaError(
+    'INVALID_REQUEST',
+    `expected at most ${MAX_COPIED_STATES} valid record states in ascending order`,
+  );
 }

@@ -111,7 +111,7 @@ function keyOf({ queue, topicId }: DeadLetterLog, partition: number): string {
 }
 
 /** Returns the partition of this queue that a key belongs to, whatever its topic ID. */
-function partitionOfKey({ queue }: DeadLetterLog, key: string): number | undefined {
+function partitionOfKey({ queue }: Pick<DeadLetterLog, 'queue'>, key: string): number | undefined {
   const prefix = `{"queue":${JSON.stringify(queue)},"topicId":"`;
   const found = key.startsWith(prefix) ? /^[\w-]{22}","partition":(\d{1,9})}$/.exec(key.slice(prefix.length)) : null;
   return found === null ? undefined : Number(found[1]);
@@ -245,6 +245,30 @@ export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUp
     resolved.push(own ? parseRanges(own, state.topic) : merged(inherited.flat()));
   }
   return resolved;
+}
+
+/**
+ * Returns a test of whether a letter may count as resolved in a copy of its topic. It is true for at least the letters
+ * that `inheritedRanges` covers.
+ * @param messages the committed records of the topic of resolved letters
+ */
+export async function resolvedInCopy(
+  log: Pick<DeadLetterLog, 'queue' | 'topic'>,
+  messages: AsyncIterable<ConsumedMessage> | Iterable<ConsumedMessage>,
+): Promise<(letter: ConsumedMessage) => boolean> {
+  const states = new Map<string, State & { readonly partition: number }>();
+  for await (const message of messages) {
+    const partition = partitionOfKey(log, String(message.key));
+    if (partition !== undefined) states.set(String(message.key), { ...stateOf(message), partition });
+  }
+
+  const parsed = Array.from(states.values(), (each) => ({
+    ...each,
+    ranges: parseRanges(each.value, resolvedTopicOf(log)),
+  }));
+  const byPartition = Map.groupBy(parsed, ({ partition }) => partition);
+  return ({ partition, offset, timestamp }) =>
+    (byPartition.get(partition) ?? []).some(({ span, ranges }) => timestamp <= span[1] && contains(ranges, offset));
 }
 
 function parseRanges(value: Buffer | null | undefined, topic: string): Range[] {

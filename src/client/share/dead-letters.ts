@@ -455,20 +455,39 @@ class Resolution {
   }
 }
 
+/** A job, at the position of its original record. */
+export type Job = Pick<ConsumedMessage, 'topic' | 'partition' | 'offset' | 'timestamp' | 'value'>;
+
+/** Identifies a job in all of its retries and letters. Its position is not enough, because topics can be recreated. */
+export function jobKey({ topic, partition, offset, timestamp, value }: Job): string {
+  return `${topic.slice(0, 249)} ${partition} ${offset} ${timestamp} ${value && crc32c(value)}`;
+}
+
+/** Undefined without the job's timestamp, because it cannot be told from one at the same offset of a recreated topic. */
+export function jobIn(letter: ConsumedMessage): Job | undefined {
+  return isComplete(letter) && originOf(letter).offset >= 0 ? copyIn(letter).message : undefined;
+}
+
+/** For a letter without `jobIn`, returns a test of whether the record at the position that it names is its original. */
+export function originalTest(letter: ConsumedMessage): (record: ConsumedMessage) => boolean {
+  const checksumOf = ({ value }: ConsumedMessage) => value && crc32c(value);
+  const { timestamp } = letter;
+  const checksum = hasCopy(letter) ? checksumOf(letter) : undefined;
+  return (record) => record.timestamp <= timestamp && (checksum === undefined || checksum === checksumOf(record));
+}
+
 /**
- * Recognizes further letters of the same job. A letter can be written twice if a write arrives late, and a job can
- * fail twice if it was restored from a backup that was taken during its retry.
+ * Recognizes further letters of the same job. A letter can be written twice if a write arrives late, and a backup can
+ * have a job's next letter without the retry of its first.
  */
 class FirstLetters {
   readonly #idByJob = new Map<string, string>();
 
   /** The ID of the first letter of this job that has been passed here. */
   of(letter: ConsumedMessage): string {
-    // Without the job's timestamp, it cannot be told from one at the same offset of a recreated topic.
-    if (!isComplete(letter) || originOf(letter).offset < 0) return idOf(letter);
-    const { topic, partition, offset, timestamp, value } = copyIn(letter).message;
-    const job = `${topic.slice(0, 249)} ${partition} ${offset} ${timestamp} ${value && crc32c(value)}`;
-    const first = getOrInsert(this.#idByJob, job, () => idOf(letter));
+    const job = jobIn(letter);
+    if (job === undefined) return idOf(letter);
+    const first = getOrInsert(this.#idByJob, jobKey(job), () => idOf(letter));
     if (this.#idByJob.size > MAX_REMEMBERED_JOBS) this.#idByJob.delete(this.#idByJob.keys().next().value!);
     return first;
   }
@@ -689,7 +708,7 @@ function describe(letter: ConsumedMessage, original: ConsumedMessage | undefined
 }
 
 /** The position of the record that was dead-lettered. That record may be in the queue's retry topic. */
-const originOf = memoize((letter: ConsumedMessage): Position => {
+export const originOf = memoize((letter: ConsumedMessage): Position => {
   const [partition = -1, offset = -1] = ['partition', 'offset'].map((name) => integerOf(dlqHeader(letter, name)));
   return { topic: dlqHeader(letter, 'topic') ?? '', partition, offset };
 });

@@ -3,9 +3,11 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Archive, type Backup, BackupError } from '../../admin/backup/archive.ts';
 import { offsetKey } from '../../admin/backup/history.ts';
 import { restore } from '../../admin/backup/restore.ts';
+import { pinnedFor } from '../../admin/backup/restore-configs.ts';
 import { backupSource } from '../../admin/backup/restore-source.ts';
 import { selectTargets, type Target } from '../../admin/backup/restore-targets.ts';
 import { CopySummary } from '../../admin/copy/copy-summary.ts';
+import { KAFKA_DEFAULTS } from '../../admin/copy/topic-configs.ts';
 import { listMirrorTopics, mirrorTopicRequest } from '../../admin/mirror/mirror-topics.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { NewTopic } from '../../client/resources/topics.ts';
@@ -65,14 +67,16 @@ export class DeclaredBackup implements InitDeclaration {
     this.#targets = new Map(targets.map((target) => [target.topic.name, target]));
     this.#committed = new Set(backup.offsets.map(offsetKey));
 
-    this.topics = targets.map(({ topic }) => {
+    this.topics = targets.map((target) => {
+      const { topic } = target;
       const own = declared.find(({ name }) => name === topic.name);
       if (own?.numPartitions !== undefined && own.numPartitions !== topic.partitions) {
         const fix = 'remove this line';
         throw new InitError(`${own.place('partitions')}: the backup has ${topic.partitions} for ${topic.name}; ${fix}`);
       }
 
-      const request = mirrorTopicRequest({ ...topic, replicationFactor: own?.replicationFactor });
+      const configs = new Map([...topic.configs, ...pinnedFor(target, KAFKA_DEFAULTS)]);
+      const request = mirrorTopicRequest({ ...topic, configs, replicationFactor: own?.replicationFactor });
       return { ...request, configs: { ...request.configs, ...KEEPS_RECORDS, ...own?.configs }, place };
     });
   }

@@ -448,10 +448,12 @@ test('a restored topic keeps the retention and compaction lag that it inherited 
   const directory = temporaryDirectory();
   const configs = { 'log.retention.hours': 8760, 'log.cleaner.min.compaction.lag.ms': 5000 };
   const old = await startNode({ topics: { orders: 1 }, configs });
+  await old.json('topic', 'alter', 'orders', '-c', 'cleanup.policy=compact,delete');
   await old.json('backup', '--to', directory);
   const fresh = await startNode();
   await fresh.json('restore', '--from', directory);
   expect((await fresh.json('topic', 'describe', 'orders'))[0].configs).toEqual({
+    'cleanup.policy': 'compact,delete',
     'min.compaction.lag.ms': '5000',
     'retention.ms': '31536000000',
   });

@@ -297,7 +297,7 @@ it.each([
 ])('a job runs once after a kill has interrupted its retry, if $next', async ({ brokers, days, isRestored }) => {
   const world = await interruptedRetry(brokers);
   await world.passDays(days);
-  if (isRestored) await world.rebuild();
+  if (isRestored) await world.rebuild(await world.backUp());
 
   const deliveries: number[] = [];
   world.queueOf().process(({ deliveryCount }) => void deliveries.push(deliveryCount));

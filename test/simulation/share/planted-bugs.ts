@@ -1,4 +1,5 @@
 /** Bugs that can be deliberately injected into share partitions. The simulation must detect each of them. */
+import { RestoredQueue } from '../../../src/admin/backup/restored-queue.ts';
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
 import { QueueRetention } from '../../../src/broker/peers/queues/queue-retention.ts';
 import { RetryScheduler } from '../../../src/broker/peers/queues/retry-scheduler.ts';
@@ -86,6 +87,27 @@ export const plantedJobBugs = {
     run: runJobs,
     violation: /a job is lost/,
     plant: () => replace(RetryScheduler.prototype, 'find', () => async (_source, offsets) => [...offsets]),
+  },
+
+  'a restore overlooks the dead letters': {
+    run: runJobs,
+    violation: /and a dead letter|unfinished jobs are counted as/,
+    plant: () => replace(RestoredQueue.prototype, 'readLetters', () => async () => {}),
+  },
+
+  'a restore takes a job from the place that should keep it': {
+    run: runJobs,
+    violation: /a job is lost/,
+    plant: () =>
+      replace(
+        RestoredQueue.prototype,
+        'keepsRetry',
+        (keepsRetry) =>
+          function (this: RestoredQueue, message) {
+            keepsRetry.call(this, message);
+            return false;
+          },
+      ),
   },
 
   'the end of a session completes its jobs': {

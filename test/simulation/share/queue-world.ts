@@ -10,8 +10,10 @@ import { createFacade } from '../../../src/broker/node/create-facade.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { clientConfig } from '../../../src/client/connection/client-config.ts';
 import { Queue } from '../../../src/client/queue/queue.ts';
+import { sleep } from '../../../src/common/async/sleep.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { ProcessClock } from '../../../src/common/platform/simulation/simulated-machine.ts';
+import type { Store } from '../../../src/common/storage/store.ts';
 import { HttpServer } from '../../../src/services/http/server/http-server.ts';
 import { SimulatedStore } from '../../support/simulated-store.ts';
 import { BrokerCluster, CLIENT, type Node } from '../broker-cluster.ts';
@@ -19,6 +21,7 @@ import { SECURE } from '../secure-settings.ts';
 
 export const QUEUE = 'jobs';
 export const DAY_MS = 86_400_000;
+const { signal } = new AbortController();
 const RETENTION_CHECK_MS = 1000;
 const LONG_MS = 300_000;
 /** Simulated nodes have one-digit IDs. */
@@ -55,13 +58,24 @@ export class QueueWorld extends BrokerCluster {
     return this.machines.length + this.#ids.length <= MAX_NODES;
   }
 
-  /** Backs the cluster up, destroys it, and restores the backup into a new one, which needs new clients. */
-  async rebuild(): Promise<void> {
+  /** @param maxPauseMs the client pauses for up to this long before each request to a leader, as on a slow link */
+  async backUp(maxPauseMs = 0): Promise<Store> {
     const bucket = new SimulatedStore(this.random).connect(this.time);
-    const { signal } = new AbortController();
-    const old = this.clientOf();
-    await this.finish(takeBackup(old, bucket, { signal }));
-    old.close();
+    const client = this.clientOf();
+    if (maxPauseMs > 0) {
+      const toLeader = client.toLeader.bind(client);
+      client.toLeader = async (...request) => {
+        await sleep(this.time, this.between([0, maxPauseMs]));
+        return toLeader(...request);
+      };
+    }
+    await this.finish(takeBackup(client, bucket, { signal }));
+    client.close();
+    return bucket;
+  }
+
+  /** Destroys the cluster, and restores a backup into a new one, which needs new clients. */
+  async rebuild(bucket: Store): Promise<void> {
     this.closeHttp();
     for (const { machine } of this.nodes) machine.kill();
 

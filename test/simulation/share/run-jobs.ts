@@ -1,7 +1,8 @@
 /**
  * Simulates the queue that users get, through `queue()` and the HTTP routes with default options: weeks without a
  * worker, restarts and kills, missing ACLs, topics that somebody else creates or deletes, large jobs, a broker-wide
- * retention, and an operator who retries, discards, backs up and restores. `JobLedger` has the rule.
+ * retention, and an operator who retries, discards, backs up and restores, also while workers run. `JobLedger` has the
+ * rule.
  */
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { createAcls } from '../../../src/admin/acls.ts';
@@ -13,6 +14,8 @@ import type { Worker } from '../../../src/client/queue/worker.ts';
 import { deleteTopics, ensureTopic } from '../../../src/client/resources/topics.ts';
 import { chunksOf, dlqHeader, findLog } from '../../../src/client/share/dead-letter-log.ts';
 import type { JobCounts } from '../../../src/client/share/job-counts.ts';
+import { sleep } from '../../../src/common/async/sleep.ts';
+import type { Store } from '../../../src/common/storage/store.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { type Fate, type Job, JobLedger, type Letter } from './job-ledger.ts';
 import { DAY_MS, QUEUE, QueueWorld } from './queue-world.ts';
@@ -27,6 +30,8 @@ const EXPANDING_JOB_BYTES = 17_000_000;
 /** The first is a line of the `server.properties` that Apache Kafka ships. */
 const RETENTIONS = [{ 'log.retention.hours': '168' }, {}, {}, {}, { 'log.retention.bytes': '1' }, {}, {}];
 const MAX_DELAY_DAYS = 20;
+/** About how long the jobs take that run during a backup. */
+const BUSY_MS = 3000;
 const FATES: readonly Fate[] = [
   'succeeds',
   'succeeds',
@@ -54,6 +59,7 @@ interface Shape {
   readonly brokers: number;
   readonly isSecure: boolean;
   readonly usesHttp: boolean;
+  readonly worksDuringBackups: boolean;
 }
 
 class JobRun {
@@ -131,12 +137,39 @@ class JobRun {
   async restore(): Promise<void> {
     const world = this.#world;
     if (!world.canRebuild) return;
+    const bucket = this.#shape.worksDuringBackups ? await this.#backUpDuringWork() : undefined;
     await world.finish(this.#queue.close());
     this.#admin.close();
-    await world.rebuild();
+    await world.rebuild(bucket ?? (await world.backUp()));
     this.#admin = world.clientOf();
     this.#queue = world.queueOf();
     await world.run(1500);
+  }
+
+  /** Takes a backup while jobs become due, fail, are retried and are completed. */
+  async #backUpDuringWork(): Promise<Store> {
+    const world = this.#world;
+    const messages = Array.from({ length: world.count(10, 30) }, () => {
+      const isDelayed = world.chance(0.5);
+      const value = this.ledger.add(world.pick(FATES)!, { isDelayed });
+      return { value, delayMs: isDelayed ? world.count(1, BUSY_MS) : undefined };
+    });
+    await world.finish(this.#queue.send(messages));
+    const open = this.ledger.all.filter((job) => job.state === 'open');
+
+    const queue = world.queueOf('alice');
+    await this.#startWorker(queue, () => sleep(world.time, world.between([0, BUSY_MS / 10])));
+    await world.run(world.between([0, BUSY_MS / 2]));
+    const bucket = await world.backUp(BUSY_MS / 5);
+    await world.finish(queue.close());
+    await world.run(BUSY_MS);
+
+    // The backup may predate any outcome. A job that has failed may succeed now, so that a second series would show.
+    for (const job of open) {
+      job.state = 'open';
+      if (world.chance(0.7)) job.fate = 'succeeds';
+    }
+    return bucket;
   }
 
   #outcomeOf(job: Job, deliveryCount: number): 'accept' | 'reject' | 'release' {
@@ -150,17 +183,17 @@ class JobRun {
   }
 
   /** Resolves with undefined if the worker refuses to start, and says what the user can do about that. */
-  async #startWorker(queue: Queue, onDelivery: () => void = () => {}): Promise<Worker | undefined> {
+  async #startWorker(queue: Queue, onDelivery: () => unknown = () => {}): Promise<Worker | undefined> {
     const world = this.#world;
     const { ledger } = this;
-    const handle: Parameters<Queue['process']>[0] = (message) => {
+    const handle: Parameters<Queue['process']>[0] = async (message) => {
       let job: Job;
       try {
         job = ledger.delivered(message.text());
       } catch (violation) {
         return world.fail(violation);
       }
-      onDelivery();
+      await onDelivery();
       const outcome = this.#outcomeOf(job, message.deliveryCount);
       world.tell(`${job.name}, delivery ${message.deliveryCount}: ${outcome}`);
       if (outcome !== 'accept') throw outcome === 'reject' ? new Reject('never') : new Error('not now');
@@ -394,14 +427,19 @@ function openingOf(seed: number): string[] {
   // This takes seconds of CPU time, and HTTP cannot read such a job.
   if (seed % 40 === 23) return ['expanding', 'weeks', 'retry'];
   if (seed % 12 === 4) return ['add', 'restore', 'weeks'];
-  return ['add'];
+  return seed % 3 === 0 ? ['restore', 'drain'] : ['add'];
 }
 
 /** Throws a `Violation` if the rule is broken. */
 export async function runJobs(seed: number): Promise<{ jobs: number; digest: number }> {
   const world = new QueueWorld(seed, [1, 1000]);
   const isSecure = seed % 4 === 1;
-  const shape = { brokers: seed % 5 === 0 ? 3 : 1, isSecure, usesHttp: seed % 8 === 2 };
+  const shape = {
+    brokers: seed % 5 === 0 ? 3 : 1,
+    isSecure,
+    usesHttp: seed % 8 === 2,
+    worksDuringBackups: seed % 3 === 0,
+  };
   await world.open({ ...shape, settings: RETENTIONS[seed % RETENTIONS.length]! });
   const run = new JobRun(world, shape);
 
