@@ -1555,6 +1555,16 @@ export const simulations: Record<string, Simulation> = {
     seeds: 1000,
     short: '--seeds 20',
   },
+  pauses: {
+    does: 'transactions on one broker whose process keeps being paused',
+    tier: 'release',
+    seconds: 15,
+    covers: TRANSACTIONS,
+    files: ['test/simulation/transactions/run-transactions.ts'],
+    run: 'runPauses',
+    seeds: 500,
+    short: '--seeds 10',
+  },
   'crash-points': {
     does: 'one broker with two disks is killed, and loses power, at every file operation',
     tier: 'release',
@@ -1648,7 +1658,7 @@ export const simulations: Record<string, Simulation> = {
   tiered: {
     does: 'the same with tiered topics, and a store that fails',
     tier: 'release',
-    seconds: 20,
+    seconds: 50,
     covers: [...TIERING, ...RECORDS],
     files: ['test/simulation/tier/run-tiered-cluster.ts'],
     run: 'runTieredCluster',

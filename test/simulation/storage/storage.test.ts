@@ -21,7 +21,7 @@ describe('a broker with two disks', () => {
     expect((await runCrashPoints(2, 150)).faults['crash states']).toBeGreaterThan(0);
   });
 
-  it('keeps its promises after an error in any file operation', { tags: 'long' }, async () => {
+  it('keeps its promises after an error in any file operation', async () => {
     expect((await runDiskErrors(1, 300)).faults['injected errors']).toBeGreaterThan(0);
   });
 
@@ -40,7 +40,7 @@ describe('a broker with two disks', () => {
   });
 });
 
-it('three replicas lose nothing to crashes, failed flushes and lost segment files', { tags: 'long' }, async () => {
+it('three replicas lose nothing to crashes, failed flushes and lost segment files', async () => {
   await runStorageCluster(1, 1);
 });
 

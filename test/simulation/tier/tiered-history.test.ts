@@ -3,15 +3,16 @@
  * check more seeds.
  */
 import { describe, it } from 'vitest';
+import { seeds } from '../../support/long.ts';
 import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { plantedTierBugs, runTieredCluster } from './run-tiered-cluster.ts';
 
-const SEEDS = 2;
+const SEEDS = seeds(1, 2);
 /** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const PLANTED_SEEDS = 40;
 
-it('a cluster with tiered topics upholds its guarantees', { ...forSeeds(SEEDS), tags: 'long' }, async () => {
+it('a cluster with tiered topics upholds its guarantees', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
   await overSeeds(SEEDS, (seed) => runTieredCluster(seed));
 });
 

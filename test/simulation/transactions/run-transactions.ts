@@ -50,6 +50,9 @@ const written = PARTITIONS.map((partition) => ({ topic: 'orders', partition }));
 const copies = PARTITIONS.map((partition) => ({ topic: 'copies', partition }));
 const WRITERS = ['writer-1', 'writer-2'];
 const TROUBLE_MS = 2500;
+const PAUSE_MS = [1500, 5000] as const;
+/** How long the broker keeps being paused. The first pause always fits. */
+const PAUSES_MS = 10_000;
 /** The time allowed for all outstanding work to complete after fault injection stops. */
 const CALM_MS = 30_000;
 
@@ -77,6 +80,31 @@ export async function runPowerCuts(seed: number): Promise<TransactionsRun> {
   return runClients(world, () => world.crash(world.machine, world.chance(0.8)), [20, 800]);
 }
 
+/** Runs the simulation on a single broker whose process is paused, also for longer than transactions and requests last. */
+export async function runPauses(seed: number): Promise<TransactionsRun> {
+  const world = new OneBroker(seed, [1, 100]);
+  await world.boot(CONFIGS[0]);
+  await world.createTopics(TOPICS.map((name) => ({ name, numPartitions: PARTITIONS.length })));
+  const { machine, network, time } = world;
+  const calmAtMs = time.monotonic() + PAUSES_MS;
+  let isPaused = false;
+  const pause = (): void => {
+    const pauseMs = world.between(PAUSE_MS);
+    if (isPaused || time.monotonic() + pauseMs >= calmAtMs) return;
+    isPaused = true;
+    world.tell(`${machine.name} is paused`);
+    network.isolate(machine.name);
+    const resume = machine.pause();
+    time.after(pauseMs, () => {
+      isPaused = false;
+      world.tell(`${machine.name} continues`);
+      resume();
+      network.heal();
+    });
+  };
+  return runClients(world, pause, [300, 1500], PAUSES_MS);
+}
+
 class WatchedCluster extends BrokerCluster {
   protected override nodeServes(node: Node): void {
     watchHighWatermarks(node, (violation) => this.fail(violation));
@@ -95,6 +123,7 @@ async function runClients(
   world: BrokerWorld,
   trouble: () => void,
   everyMs: readonly [number, number] = [300, 3000],
+  troubleMs = TROUBLE_MS,
 ): Promise<TransactionsRun> {
   const recorder = new Recorder();
   const clients = new TransactionClients({ world, recorder, written, copyTopic: 'copies' });
@@ -107,7 +136,7 @@ async function runClients(
   world.repeat(everyMs, () => {
     if (!isCalm) trouble();
   });
-  await world.run(TROUBLE_MS);
+  await world.run(troubleMs);
   isCalm = true;
   world.calm();
   await world.settled('all writers end their transactions', writing, CALM_MS);

@@ -11,9 +11,10 @@ import { TransactionVerifier } from '../../../src/broker/log/admission/transacti
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
 import { seeds } from '../../support/long.ts';
 import { findViolation, forSeeds, overSeeds } from '../seeds.ts';
-import { runPowerCuts, runTransactions, runTransactionsOnThree } from './run-transactions.ts';
+import { runPauses, runPowerCuts, runTransactions, runTransactionsOnThree } from './run-transactions.ts';
 
 const SEEDS = seeds(1, 30);
+const PAUSE_SEEDS = seeds(2, 20);
 const CLUSTER_SEEDS = 20;
 /** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const MUTATION_SEEDS = 20;
@@ -26,6 +27,10 @@ describe('transactions on a simulated machine', () => {
 
   it('uphold their guarantees through repeated power failures', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
     for (const { outcomes } of await overSeeds(SEEDS, runPowerCuts)) expect(outcomes.committed).toBeGreaterThan(0);
+  });
+
+  it('uphold their guarantees while the broker is paused', { ...forSeeds(PAUSE_SEEDS), tags: 'both' }, async () => {
+    for (const { outcomes } of await overSeeds(PAUSE_SEEDS, runPauses)) expect(outcomes.committed).toBeGreaterThan(0);
   });
 
   it('uphold their guarantees on three brokers', { ...forSeeds(CLUSTER_SEEDS), tags: 'long' }, async () => {
@@ -45,6 +50,20 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation detects a broker
   it('lets consumers read past the last stable offset', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
     vi.spyOn(ProducerState.prototype, 'firstUnstableOffset').mockReturnValue(undefined);
     await findViolation(MUTATION_SEEDS, runTransactions, /uncommitted read|aborted read/);
+  });
+
+  it('acknowledges the commit of an aborted transaction, between pauses', forSeeds(PAUSE_SEEDS), async () => {
+    const { endTransaction } = TransactionCoordinator.prototype;
+    vi.spyOn(TransactionCoordinator.prototype, 'endTransaction').mockImplementation(function (
+      this: TransactionCoordinator,
+      request,
+    ) {
+      return endTransaction.call(this, request).catch((failure: unknown) => {
+        if (failure instanceof KafkaError && failure.error === 'PRODUCER_FENCED') return request;
+        throw failure;
+      });
+    });
+    await findViolation(PAUSE_SEEDS, runPauses, /lost write/);
   });
 
   it('drops transaction markers', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
