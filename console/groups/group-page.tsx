@@ -22,6 +22,7 @@ import { rateColumns } from './group-columns.tsx';
 import { GroupNotes } from './group-notes.tsx';
 import { GroupState } from './group-state.tsx';
 import { LagTrend } from './lag.tsx';
+import { LeftOverOffsets } from './left-over.tsx';
 import { MembersTable } from './members-table.tsx';
 import { ResetOffsets, useSeenTopics } from './reset-offsets.tsx';
 
@@ -44,7 +45,8 @@ export function GroupPage({ name }: GroupPageProps) {
   const unhealthy = useUnhealthyTopics();
   const findings = useFindings({ group: name }, { withOrdinary: true });
   const subscribed = group?.members.flatMap((member) => member.topics) ?? [];
-  const topics = useSeenTopics(name, [...subscribed, ...(group?.offsets.map(({ topic }) => topic) ?? [])]);
+  const committed = [...(group?.offsets ?? []), ...(group?.leftOver ?? [])].map(({ topic }) => topic);
+  const topics = useSeenTopics(name, [...subscribed, ...committed]);
   const hasSeenSubscription = useSeenTopics(name, subscribed).length > 0;
   const close = (): void => setDialog(undefined);
   // A queue's offsets say nothing of its retries, and resetting or deleting it has other effects.
@@ -77,6 +79,11 @@ export function GroupPage({ name }: GroupPageProps) {
       {group !== undefined && group.offsets.length > 0 && (
         <section className="lag-summary" aria-label="Consumer lag">
           <LagTrend {...group} />
+          {group.worstPartition !== null && (
+            <p className="wraps">
+              At worst, <VisibleText text={group.worstPartition} />.
+            </p>
+          )}
           <LastHour of="group" name={name} />
         </section>
       )}
@@ -89,6 +96,7 @@ export function GroupPage({ name }: GroupPageProps) {
           empty="This group has not committed an offset."
         />
       )}
+      {group !== undefined && <LeftOverOffsets leftOver={group.leftOver} />}
       {group !== undefined && group.members.length > 0 && (
         <section className="part">
           <h2>Members</h2>
@@ -132,7 +140,7 @@ function factsOf({ type, assignor, members, offsets }: GroupDetails): string {
   ];
   const uncommitted = offsets.filter(({ offset, lag }) => offset === null && (lag ?? 0) > 0).length;
   if (uncommitted > 0) {
-    facts.push(`${counted(uncommitted, 'partition')} without a committed offset counted from the start`);
+    facts.push(`${counted(uncommitted, 'partition')} without a committed offset`);
   }
   const ahead = offsets.filter(({ lag }) => (lag ?? 0) < 0).length;
   if (ahead > 0) facts.push(`committed beyond the end of ${counted(ahead, 'partition')}`);

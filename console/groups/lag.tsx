@@ -1,5 +1,5 @@
 /** Shows how far behind a group is, and where its lag is heading. */
-import { age, FALLING_BEHIND, outlookOf } from '../../src/client/groups/outlook.ts';
+import { age, FALLING_BEHIND } from '../../src/client/groups/outlook.ts';
 import { type Group, listGroups } from '../api/groups.ts';
 import { backlogOf } from '../api/queues.ts';
 import { type LoadState, useLoaded } from '../app/use-loaded.ts';
@@ -19,15 +19,9 @@ export function useGroups(topic?: string): LoadState<readonly Group[]> {
 }
 
 /** Describes a group's lag in words, such as `4 minutes behind, falling behind`. Unknown parts are left out. */
-export function LagTrend({
-  group,
-  timeLagMs,
-  ...progress
-}: Pick<Group, 'group' | 'lag' | 'timeLagMs' | 'inPerSecond' | 'outPerSecond'>) {
-  const { lag } = progress;
+export function LagTrend({ group, lag, timeLagMs, outlook }: Pick<Group, 'group' | 'lag' | 'timeLagMs' | 'outlook'>) {
   // A group that reads the wrong topic, or has skipped its records, has no lag either.
   const isIdle = useFindings({ group }).some(({ code }) => RECEIVES_NOTHING.includes(code)) && lag === 0;
-  const outlook = outlookOf({ ...progress, ageMs: timeLagMs });
   const parts = [timeLagMs && `${age(timeLagMs)} behind`, outlook].filter(Boolean);
   const tone = lag === 0 ? 'muted' : outlook === FALLING_BEHIND ? 'note' : '';
   return <span className={`lag-trend ${tone}`}>{isIdle ? 'not receiving messages' : parts.join(', ')}</span>;

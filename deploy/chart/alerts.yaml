@@ -115,12 +115,12 @@ groups:
         annotations:
           summary: An open transaction blocks read_committed consumers.
           runbook_url: docs/guides/operating/monitoring.md#alerts
-      # A replay of old records is far behind too, but its age shrinks. A group without members for an hour may be obsolete.
+      # A replay of old records is far behind too, but its age shrinks. A group that is unused for an hour may be obsolete.
       - alert: SamsaConsumerBehind
         expr: >-
           max by (job, consumergroup, topic) (kafka_consumergroup_lag_seconds{job="samsa"}) > 900
           and max by (job, consumergroup, topic) (delta(kafka_consumergroup_lag_seconds{job="samsa"}[10m])) > 0
-          and on (job, consumergroup) max_over_time(kafka_consumergroup_members{job="samsa"}[1h]) > 0
+          and on (job, consumergroup) max_over_time(samsa_consumergroup_in_use{job="samsa"}[1h]) > 0
         for: 10m
         labels: { severity: warning }
         annotations:

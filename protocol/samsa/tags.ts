@@ -44,6 +44,16 @@ export const TAGS = {
   stuckAt: 10_000,
   schemaUses: 10_000,
   schemaIdsNotFound: 10_001,
+  offsetResets: 10_000,
+  // DescribeLag
+  trend: 10_000,
+  catchUpMs: 10_001,
+  isRead: 10_002,
+  isLeftOver: 10_002,
+  // FindNextRecords
+  searchStart: 10_000,
+  retainedOffset: 10_001,
+  isCutShort: 10_002,
   // PartitionRecord
   formerReplicas: 10_000,
   // BrokerRegistrationChangeRecord

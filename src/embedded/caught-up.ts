@@ -1,10 +1,11 @@
 import { EARLIEST_TIMESTAMP } from '../../protocol/constants.ts';
-import { partitionName } from '../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import type { Position } from '../client/consume/fetch.ts';
 import { scan } from '../client/consume/scan.ts';
 import { requestError } from '../client/errors.ts';
-import { findGroup, lagsOf } from '../client/groups/groups.ts';
+import { findGroup, type Group } from '../client/groups/groups.ts';
+import { progressOf } from '../client/groups/progress.ts';
 import { checkDrained } from '../client/share/job-counts.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { codedError } from '../common/text/coded-errors.ts';
@@ -13,7 +14,10 @@ import type { EmbeddedLink } from './link.ts';
 /** Group states in which the partition assignment is final. */
 const SETTLED = ['Stable', 'Empty'];
 
-/** Throws if the group has unread messages in any partition that is assigned to it or has a committed offset. */
+/**
+ * Throws if a partition that the group reads has messages that it has not committed. That includes the messages that it
+ * has skipped by starting at the latest offset, which a test would otherwise take for handled.
+ */
 export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId: string): Promise<void> {
   const cluster = client.cluster.createChild({ clock });
   try {
@@ -24,14 +28,16 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
     // For a share group, check its message counts instead of its offsets, because its stored start offset can lag
     // behind the records that it has completed.
     if (group.type === 'share') return void (await checkDrained(cluster, groupId));
-    const lags = (await lagsOf(cluster, group)).filter(({ offset, member }) => offset !== null || member !== undefined);
-    if (lags.length === 0) {
+    const { partitions } = await progressOf(cluster, group);
+    if (partitions.length === 0) {
       throw codedError('GROUP_NOT_CAUGHT_UP', `group ${groupId} has no partitions and has committed nothing`);
     }
-    for (const { topic, partition, offset, end } of lags) {
-      const position = offset ?? (await client.listOffset(topic, partition, EARLIEST_TIMESTAMP));
-      if (end === null || !(await hasMessages(cluster, { topic, partition, offset: position }, end))) continue;
+    await checkKnown(cluster, group, partitions);
+    for (const { topic, partition, offset, end } of partitions) {
       const reason = `group ${groupId} has not read all of ${partitionName({ topic, partition })}`;
+      if (end === null) throw codedError('GROUP_NOT_CAUGHT_UP', `${partitionName({ topic, partition })} has no leader`);
+      const position = offset ?? (await client.listOffset(topic, partition, EARLIEST_TIMESTAMP));
+      if (!(await hasMessages(cluster, { topic, partition, offset: position }, end))) continue;
       if (offset !== null) {
         throw codedError('GROUP_NOT_CAUGHT_UP', `${reason}: ${offset} is committed, the end offset is ${end}`);
       }
@@ -39,6 +45,21 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
     }
   } finally {
     cluster.close();
+  }
+}
+
+/** The group's coordinator may learn of a new topic or partition later than the broker that has accepted a message. */
+async function checkKnown(
+  cluster: Cluster,
+  { groupId, members }: Group,
+  read: readonly TopicPartition[],
+): Promise<void> {
+  const known = new Set(read.map(partitionName));
+  const subscribed = new Set(members.flatMap(({ topics }) => topics));
+  for (const { name, partitions } of (await cluster.metadata([...subscribed])).topics) {
+    const names = partitions.map(({ partitionIndex: partition }) => partitionName({ topic: name ?? '', partition }));
+    if (names.every((each) => known.has(each))) continue;
+    throw codedError('GROUP_NOT_CAUGHT_UP', `group ${groupId} has not found all partitions of ${name} yet`);
   }
 }
 

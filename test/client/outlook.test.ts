@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LAG_ONLY, outlookOf, totalProgress } from '../../src/client/groups/outlook.ts';
+import { describeWorst, LAG_ONLY, outlookOf, totalProgress } from '../../src/client/groups/outlook.ts';
 
 test.each([
   [0, null, null, 'caught up'],
@@ -20,6 +20,15 @@ test.each([
 
 test('a total is unknown if any of its parts is', () => {
   const known = { lag: 1, ageMs: 5, inPerSecond: 2, outPerSecond: 3 };
-  expect(totalProgress([known, known])).toEqual({ lag: 2, ageMs: 5, inPerSecond: 4, outPerSecond: 6 });
-  expect(totalProgress([known, { lag: 1, ...LAG_ONLY }])).toEqual({ lag: 2, ...LAG_ONLY });
+  expect(totalProgress([known, known])).toMatchObject({ lag: 2, ageMs: 5, inPerSecond: 4, outPerSecond: 6 });
+  expect(totalProgress([known, { lag: 1, ...LAG_ONLY }])).toMatchObject({ lag: 2, ...LAG_ONLY });
+});
+
+test('a group is as bad as its worst partition, however much traffic the others have', () => {
+  const partitions = [500, 4700].map((lag, partition) => {
+    const rates = partition === 0 ? { inPerSecond: 1000, outPerSecond: 1000 } : { inPerSecond: 10, outPerSecond: 4 };
+    return { topic: 't', partition, lag, ageMs: null, ...rates, member: { clientId: `shipper-${partition}` } };
+  });
+  expect(outlookOf(totalProgress(partitions))).toBe('falling behind');
+  expect(describeWorst(partitions)).toBe('t-1 receives 10/s, and shipper-1 handles 4/s');
 });

@@ -1,4 +1,5 @@
 import { array, bool, float64, int32, int64, string } from '../../schema/table.ts';
+import { TAGS } from '../tags.ts';
 import { NULLABLE, samsaApi } from './define.ts';
 
 const progress = {
@@ -10,6 +11,13 @@ const progress = {
   inPerSecond: float64('0+'),
   /** Offsets committed per second. */
   outPerSecond: float64('0+'),
+};
+
+/** Where the lag is heading: see `Outlook` in `client/groups/outlook.ts`. A topic has that of its worst partition. */
+const outlook = {
+  /** Empty if the coordinator does not judge it. */
+  trend: string('0+', { tagged: '0+', tag: TAGS.trend }),
+  catchUpMs: float64('0+', { tagged: '0+', tag: TAGS.catchUpMs }),
 };
 
 /** Asks a coordinator for the lag of its groups, in the topics that the user may describe. NaN stands for unknown. */
@@ -27,7 +35,18 @@ export const DESCRIBE_LAG = samsaApi({
       topics: array('0+', {
         topic: string('0+'),
         ...progress,
-        partitions: array('0+', { partition: int32('0+'), offset: float64('0+'), end: float64('0+'), ...progress }),
+        partitions: array('0+', {
+          partition: int32('0+'),
+          offset: float64('0+'),
+          end: float64('0+'),
+          ...progress,
+          ...outlook,
+          /** False if the group assigns its own partitions, and has no offset in this one. */
+          isRead: bool('0+', { tagged: '0+', tag: TAGS.isRead, default: true }),
+        }),
+        ...outlook,
+        /** Whether the group no longer reads the topic, although it has offsets there. */
+        isLeftOver: bool('0+', { tagged: '0+', tag: TAGS.isLeftOver }),
       }),
       /** The last hour, summed over `topics`, oldest first. */
       history: array('0+', { timeMs: int64('0+'), ...progress }),

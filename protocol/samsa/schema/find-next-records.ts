@@ -1,4 +1,5 @@
-import { array, float64, int32, int64, string } from '../../schema/table.ts';
+import { array, bool, float64, int32, int64, string } from '../../schema/table.ts';
+import { TAGS } from '../tags.ts';
 import { samsaApi } from './define.ts';
 
 /** Asks a leader for the first record that a consumer would receive from each offset. */
@@ -19,6 +20,12 @@ export const FIND_NEXT_RECORDS = samsaApi({
       offset: int64('0+'),
       /** NaN if no record was found, or if it has no timestamp. */
       timestamp: float64('0+'),
+      /** Set if the position is below it. The search has then begun there, and `offset` is the position. */
+      logStartOffset: int64('0+', { tagged: '0+', tag: TAGS.searchStart, default: -1 }),
+      /** Set with `logStartOffset`: only markers and aborted records are between the two. */
+      retainedOffset: int64('0+', { tagged: '0+', tag: TAGS.retainedOffset, default: -1 }),
+      /** Whether the search reached its limit among markers and aborted records. */
+      isCutShort: bool('0+', { tagged: '0+', tag: TAGS.isCutShort }),
     }),
   },
 });

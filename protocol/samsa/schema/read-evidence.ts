@@ -14,6 +14,7 @@ const rewind = { offset: int64('0+'), count: int64('0+'), atMs: float64('0+'), i
 const outOfRange = { offset: int64('0+'), logStartOffset: int64('0+'), wasReading: bool('0+'), atMs: float64('0+') };
 const position = { topic: string('0+'), partition: int32('0+'), offset: int64('0+') };
 const schemaUse = { ...position, recordOffset: int64('0+'), schemaId: int32('0+') };
+const reset = { offset: int64('0+'), isLatest: bool('0+'), atMs: float64('0+') };
 const producer = { client, transactionalId: string('0+'), isConnected: bool('0+') };
 const transaction = { sinceMs: float64('0+'), isHanging: bool('0+'), producer: struct('0+', producer, NULLABLE) };
 
@@ -57,6 +58,7 @@ export const READ_EVIDENCE = samsaApi({
         outOfRange: struct('0+', outOfRange, NULLABLE),
         compressed: struct('0+', { codec: string('0+'), offset: int64('0+') }, NULLABLE),
         closedMs: float64('0+'),
+        resets: array('0+', reset, { tagged: '0+', tag: TAGS.offsetResets }),
       }),
     }),
     keys: array('0+', {

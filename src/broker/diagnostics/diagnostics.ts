@@ -43,6 +43,7 @@ import { evidenceToWire } from './leader-evidence.ts';
 import { LeaderQueries } from './leader-queries.ts';
 import { ownEvidence } from './led-partitions.ts';
 import { MissingSchemas } from './missing-schemas.ts';
+import { observedPositions } from './observed-positions.ts';
 import type { DiagnosticsPorts } from './ports.ts';
 import { withTimeout } from './rebalance-causes.ts';
 import type { TraceLog } from './trace.ts';
@@ -127,6 +128,7 @@ export class Diagnostics implements RequestObserver {
     });
     this.#sources = { ...ports, collectors: this.#collectors };
     this.#leaders = new LeaderQueries(this.#sources);
+    ports.lag.observeWith((queries) => observedPositions(this.#sources, this.#leaders, queries));
     if (config.samsaGroupRemoveDisconnectedMembers) {
       this.#deadMembers = new DeadMembers(ports, this.#collectors, this.#logger);
     }

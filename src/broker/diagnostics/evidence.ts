@@ -5,9 +5,18 @@
 import type { ErrorName } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { RisingLag } from '../lag/rising-lag.ts';
+import type { SeenRecord } from '../lag/seen-records.ts';
 import type { JobLoss } from '../peers/queues/queue-retention.ts';
 import type { AccessDecision } from '../security/authorizer.ts';
 import type { Sender } from './libraries.ts';
+
+/** A client has begun to fetch at the earliest or latest offset, or wherever it went after `OFFSET_OUT_OF_RANGE`. */
+export interface OffsetReset {
+  readonly offset: number;
+  readonly isLatest: boolean;
+  /** When it looked the offset up. */
+  readonly atMs: number;
+}
 
 /** How one connection has been fetching one partition. */
 export interface FetchHistory {
@@ -42,6 +51,8 @@ export interface FetchHistory {
     readonly wasReading: boolean;
     readonly atMs: number;
   } | null;
+  /** The first and the latest ones. */
+  resets: readonly OffsetReset[];
   /** The first batch that kafkajs cannot decompress without a plugin. Null for clients that are not kafkajs. */
   compressed: { readonly codec: string; readonly offset: number } | null;
   closedMs: number | null;
@@ -106,6 +117,25 @@ export interface Start {
   readonly rejoins: number;
   /** How often the group has started at this offset again because a member exited. */
   readonly restarts: number;
+  /** When the committed offset was last found to have been reset. What earlier runs have read no longer counts. */
+  resetMs: number;
+}
+
+/** A member's time with a partition in which its group had no committed offset. */
+export interface Run {
+  readonly member: Membership;
+  readonly atMs: number;
+  /** When the next run began. */
+  untilMs: number;
+  /** Null until `startOf` has found it. */
+  start: OffsetReset | null;
+}
+
+/** The runs of a group in one partition before its first commit, oldest first. */
+export interface FreshStarts {
+  readonly runs: readonly Run[];
+  /** The lowest offset that the group has had committed since. */
+  lowestCommit: number | null;
 }
 
 /** A member that lost its partitions because it was busy for too long. */
@@ -145,7 +175,7 @@ export interface GroupView {
   readonly isStable: boolean;
   /** The subscriptions and assignments of a classic group are known only while it is stable. */
   readonly members: readonly MemberView[];
-  /** Every partition that is assigned, has a committed offset, or was recently started. */
+  /** Every partition that is assigned, has a committed offset that is not left over, or was recently started. */
   readonly partitions: readonly GroupPartition[];
   readonly history: GroupHistory;
 }
@@ -157,6 +187,7 @@ export interface GroupPartition extends TopicPartition {
   readonly committedBefore: number | null;
   readonly owner: MemberView | undefined;
   readonly start: Start | undefined;
+  readonly freshStarts?: FreshStarts | undefined;
   /** Undefined if the leader did not respond. */
   readonly log: PartitionView | undefined;
 }
@@ -280,6 +311,8 @@ export interface Evidence {
   partitionCount(topic: string): number | undefined;
   /** The sum of the end offsets. Undefined if it is unknown. */
   written(topic: string): number | undefined;
+  /** What followed a group's position before it was deleted, if its lag was measured then. */
+  seenAfter(position: TopicPartition & { readonly offset: number }): SeenRecord | undefined;
   /** For a missing or empty topic, an existing topic whose name differs by a typo. */
   readonly similar: ReadonlyMap<string, string>;
   /** The contents of the schema registry. Undefined if there is none, or if it could not be read. */

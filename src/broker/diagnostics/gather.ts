@@ -94,6 +94,7 @@ export async function gather(
     missingTopics,
     partitionCount,
     written,
+    seenAfter: (position) => sources.lag.seenRecords.after(position),
     similar,
     schemas: registry,
   };

@@ -6,7 +6,7 @@ import type { ListedGroup } from '../coordinator/group/requests.ts';
 import { senderOf } from './collectors/clients.ts';
 import type { Sources } from './collectors/collectors.ts';
 import { MAX_NAME_CHARS } from './collectors/recent.ts';
-import type { GroupView, MemberView, PartitionView } from './evidence.ts';
+import type { GroupView, MemberView, PartitionView, Start } from './evidence.ts';
 import { MAX_ENTRIES, MAX_ENTRIES_READ, MAX_GROUPS, MAX_PARTITIONS } from './examination-limits.ts';
 
 type Offsets = readonly (TopicPartition & { readonly offset: number })[];
@@ -99,12 +99,13 @@ export function viewOf(
   offsets: Offsets,
   logs: ReadonlyMap<string, PartitionView>,
 ): GroupView {
-  const { members } = sources.collectors;
+  const { members, runs } = sources.collectors;
   const committed = new Map(offsets.filter(({ offset }) => offset >= 0).map((each) => [partitionName(each), each]));
   const before = new Map(offsetsBefore.map((each) => [partitionName(each), each.offset]));
 
   const owners = new Map<string, MemberView>();
-  const all = new Map<string, TopicPartition>(committed);
+  const all = new Map<string, TopicPartition>();
+  for (const [name, each] of committed) if (!sources.lag.isLeftOver(group.groupId, each.topic)) all.set(name, each);
   for (const member of group.members) for (const each of member.partitions) owners.set(partitionName(each), member);
   const tracked = members.group(group.groupId);
   for (const each of [...group.members.flatMap(({ partitions }) => partitions), ...(tracked?.started ?? [])]) {
@@ -114,17 +115,27 @@ export function viewOf(
   const { changedMs = Number.NEGATIVE_INFINITY, timeout = null, flaps = [], singleCommits = null } = tracked ?? {};
   return {
     ...group,
-    partitions: Array.from(all, ([name, { topic, partition }]) => ({
-      topic,
-      partition,
-      committed: committed.get(name)?.offset ?? null,
-      committedBefore: before.get(name) ?? null,
-      owner: owners.get(name),
-      start: members.start(group.groupId, { topic, partition }),
-      log: logs.get(name),
-    })),
+    partitions: Array.from(all, ([name, { topic, partition }]) => {
+      const start = members.start(group.groupId, { topic, partition });
+      return {
+        topic,
+        partition,
+        committed: committed.get(name)?.offset ?? null,
+        committedBefore: before.get(name) ?? null,
+        owner: owners.get(name),
+        start,
+        freshStarts: tracked && runs.of(group.groupId, { topic, partition }),
+        log: sinceReset(logs.get(name), start),
+      };
+    }),
     history: { memberships: [...(tracked?.members.values() ?? [])], changedMs, timeout, flaps, singleCommits },
   };
+}
+
+/** A reset of a group's offset ends the evidence of the connections that were closed before it. */
+function sinceReset(log: PartitionView | undefined, start: Start | undefined): PartitionView | undefined {
+  if (log === undefined || start === undefined || start.resetMs === Number.NEGATIVE_INFINITY) return log;
+  return { ...log, reads: log.reads.filter(({ closedMs }) => closedMs === null || closedMs > start.resetMs) };
 }
 
 /** Handles the failure of a read from a group that has been deleted or has moved to another coordinator. */

@@ -52,6 +52,7 @@ export function evidenceFromWire(response: Decoded<Response>, nowMs: number): Le
         firstDeliveryMs: nanToNull(read.firstDeliveryMs + shiftMs),
         fetchedMs: read.fetchedMs + shiftMs,
         offers: read.offers.map(shifted),
+        resets: read.resets.map(shifted),
         rewind: read.rewind && shifted(read.rewind),
         outOfRange: read.outOfRange && shifted(read.outOfRange),
         closedMs: nanToNull(read.closedMs + shiftMs),

@@ -11,7 +11,7 @@ import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { SharePartitions } from '../share/share-partitions.ts';
 
-/** The parts of the broker that diagnostics depend on. All are read-only, except for `groups.leave`. */
+/** The parts of the broker that diagnostics depend on. All are read-only, except for `groups.leave` and `lag.observeWith`. */
 export interface DiagnosticsPorts extends Pick<BrokerPorts, 'config' | 'timeBudget' | 'loggers' | 'buffers'> {
   /** Real time, even in tests that advance the broker's clock: clients do not experience that jump. */
   readonly clock: Clock;
@@ -23,7 +23,7 @@ export interface DiagnosticsPorts extends Pick<BrokerPorts, 'config' | 'timeBudg
   readonly queueRetention: Pick<QueueRetention, 'losses'>;
   readonly brokerClient: Pick<BrokerClient, 'send'>;
   readonly transactionWatch: Pick<TransactionWatch, 'hangsAt'>;
-  readonly lag: Pick<LagMonitor, 'rising'>;
+  readonly lag: Pick<LagMonitor, 'rising' | 'isLeftOver' | 'seenRecords' | 'observeWith'>;
   /** Opens an anonymous in-process client, which the caller closes. */
   readonly localClient: () => LocalClient;
 }

@@ -4,6 +4,7 @@ import type { ApplicationFinding, ConnectedClient, TracePage } from '../../../pr
 import type { Rebalances } from '../../../protocol/samsa/rebalances.ts';
 import type { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.ts';
 import type { DESCRIBE_TRAFFIC } from '../../../protocol/samsa/schema/describe-traffic.ts';
+import type { FIND_NEXT_RECORDS } from '../../../protocol/samsa/schema/find-next-records.ts';
 import type { READ_EVIDENCE } from '../../../protocol/samsa/schema/read-evidence.ts';
 import type { READ_METRIC_SHARE } from '../../../protocol/samsa/schema/read-metric-share.ts';
 import type { BrokerTraceFilter, GroupFetcher } from '../../../protocol/samsa/schema/read-trace.ts';
@@ -256,7 +257,7 @@ export interface BrokerContext extends ControllerContext {
     readonly nextRecords: {
       find(
         positions: readonly (TopicPartition & { offset: number })[],
-      ): Promise<{ offset: number; timestamp: number }[]>;
+      ): Promise<Decoded<(typeof FIND_NEXT_RECORDS)[1]>['records']>;
     };
   };
   metricShare(): Promise<Decoded<(typeof READ_METRIC_SHARE)[1]>['families']>;

@@ -1,17 +1,17 @@
-/** Measures the current lag of groups. Throughout this folder, NaN stands for an unknown number. */
+/** Asks the leaders for what `group-progress.ts` needs to know about the logs. */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { FIND_NEXT_RECORDS } from '../../../protocol/samsa/schema/find-next-records.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { totalLag } from '../../client/groups/total-lag.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import type { Slices } from '../../common/async/time-budget.ts';
-import type { GroupPositions } from '../coordinator/group/group-positions.ts';
 import { UNINITIALIZED } from '../coordinator/share/persister.ts';
 import { byLeader, listOffsetsInto } from '../peers/listed-offsets.ts';
 import type { Partition } from '../replication/partition.ts';
+import { type GroupProgress, markMovedOn, type PartitionProgress, placeAt, readTopics } from './group-progress.ts';
 import { type NextRecords, SEARCH_TIMEOUT_MS } from './next-records.ts';
-import type { LagPorts } from './ports.ts';
+import type { LagPorts, PositionObserver, PositionQuery } from './ports.ts';
+import type { SeenRecords } from './seen-records.ts';
 
 /** A broker that does not respond leaves its partitions unknown, and must not make a scrape time out. */
 const PEER_TIMEOUT_MS = 2500;
@@ -20,49 +20,48 @@ const MAX_AGES = 2000;
 /** Larger requests would take too long to encode and decode. */
 const MAX_PER_REQUEST = 1000;
 
-export interface PartitionLag extends TopicPartition {
-  /** The committed offset, or the start offset of a share group. */
-  offset: number;
-  /** How many offsets are done: `offset`, plus the later records that a share group has completed. */
-  done: number;
-  end: number;
-  /** Without a committed offset, it is counted from the log start offset. */
-  lag: number;
-  ageMs: number;
+export interface MeterPorts extends LagPorts {
+  readonly nextRecords: NextRecords;
+  readonly seenRecords: SeenRecords;
+  readonly observe: PositionObserver;
 }
 
-export interface TopicLag {
-  readonly topic: string;
-  readonly topicId: string;
-  /** Indexed by partition. */
-  readonly partitions: readonly PartitionLag[];
+interface Unplaced extends PositionQuery {
+  readonly partition: PartitionProgress;
 }
 
-export interface GroupLag extends Omit<GroupPositions, 'topics'> {
-  readonly topics: readonly TopicLag[];
-}
-
-type MeterPorts = LagPorts & { readonly nextRecords: NextRecords };
-
-/** Reads the groups' offsets before the end offsets, so that a busy group never seems to be beyond the end. */
-export async function measureLag(ports: MeterPorts, positions: readonly GroupPositions[]): Promise<GroupLag[]> {
+/**
+ * Completes the groups' progress. Their offsets were read before the end offsets, so that a busy group never seems to
+ * be beyond the end.
+ */
+export async function measureLag(ports: MeterPorts, groups: readonly GroupProgress[]): Promise<void> {
   const slices = ports.timeBudget.slices().begin();
-  const groups: GroupLag[] = [];
-  const all: PartitionLag[] = [];
-  const uncommitted: PartitionLag[] = [];
-  for (const each of positions) {
+  await addShareOffsets(ports, groups, slices);
+  await addEnds(ports, groups, slices);
+  const deleted = await addAges(ports, await mostLagging(groups, slices));
+
+  const unplaced: Unplaced[] = [];
+  for (const group of groups) {
     if (slices.isOver) await slices.pause();
-    const group = withoutEnds(each);
-    groups.push(group);
-    for (const partition of group.topics.flatMap(({ partitions }) => partitions)) {
-      all.push(partition);
-      if (!group.isShare && Number.isNaN(partition.offset)) uncommitted.push(partition);
+    for (const { partitions } of group.isShare ? [] : readTopics(group)) {
+      for (const partition of partitions) {
+        const isUnknown = partition.isRead && Number.isNaN(partition.offset) && !Number.isNaN(partition.end);
+        if (isUnknown || deleted.has(partition)) unplaced.push({ groupId: group.groupId, partition });
+      }
     }
   }
-  await addShareOffsets(ports, groups, slices);
+  await addPositions(ports, unplaced, slices);
 
-  const starts = await listOffsets(ports, uncommitted, EARLIEST_TIMESTAMP, slices);
-  for (const [at, partition] of uncommitted.entries()) partition.done = starts[at]!;
+  const nowMs = ports.clock.now();
+  for (const group of groups) markMovedOn(group, nowMs);
+}
+
+async function addEnds(ports: MeterPorts, groups: readonly GroupProgress[], slices: Slices): Promise<void> {
+  const all: PartitionProgress[] = [];
+  for (const { topics } of groups) {
+    if (slices.isOver) await slices.pause();
+    for (const { partitions } of topics) for (const partition of partitions) all.push(partition);
+  }
 
   const ends = await listOffsets(ports, all, LATEST_TIMESTAMP, slices);
   for (const [at, partition] of all.entries()) {
@@ -70,23 +69,42 @@ export async function measureLag(ports: MeterPorts, positions: readonly GroupPos
     partition.lag = partition.end - partition.done;
     if (partition.lag <= 0) partition.ageMs = 0;
   }
-
-  await addAges(ports, await mostLagging(groups, slices));
-  return groups;
 }
 
-async function addShareOffsets(ports: MeterPorts, groups: readonly GroupLag[], slices: Slices): Promise<void> {
+/** Places the partitions that have no usable offset, if their members were observed, or if they have no records. */
+async function addPositions(ports: MeterPorts, unplaced: readonly Unplaced[], slices: Slices): Promise<void> {
+  if (unplaced.length === 0) return;
+  const observed = await ports.observe(unplaced);
+  const lagging: PartitionProgress[] = [];
+  const unknown: PartitionProgress[] = [];
+  for (const [at, { partition }] of unplaced.entries()) {
+    const position = observed[at];
+    if (position !== undefined) placeAt(partition, position.offset);
+    else if (Number.isNaN(partition.offset)) unknown.push(partition);
+
+    if (position === undefined || partition.lag === 0) continue;
+    partition.isStuckAtStart = position.isStuck;
+    lagging.push(partition);
+  }
+
+  const starts = await listOffsets(ports, unknown, EARLIEST_TIMESTAMP, slices);
+  for (const [at, partition] of unknown.entries()) if (starts[at]! >= partition.end) placeAt(partition, partition.end);
+  await addAges(ports, lagging.slice(0, MAX_AGES));
+}
+
+async function addShareOffsets(ports: MeterPorts, groups: readonly GroupProgress[], slices: Slices): Promise<void> {
   const { persister, clock } = ports;
   const reads: Promise<void>[] = [];
   let isLate = false;
   for (const { groupId, topics } of groups.filter(({ isShare }) => isShare)) {
     if (slices.isOver) await slices.pause();
     for (const { topicId, partitions } of topics) {
-      const read = async (each: PartitionLag): Promise<void> => {
+      const read = async (each: PartitionProgress): Promise<void> => {
         const key = { groupId, topicId, partition: each.partition };
         const { startOffset, deliveryCompleteCount } = await persister.readSummary(key);
         if (isLate || startOffset === UNINITIALIZED) return;
         each.offset = startOffset;
+        each.position = startOffset;
         if (deliveryCompleteCount !== UNINITIALIZED) each.done = startOffset + deliveryCompleteCount;
       };
       // Without its share coordinator, a partition's lag stays unknown.
@@ -133,37 +151,32 @@ async function listOffsets(
   return offsets;
 }
 
-async function addAges(ports: MeterPorts, partitions: readonly PartitionLag[]): Promise<void> {
-  const { nodeId, brokerClient, image, clock } = ports;
+/** Returns the partitions whose position is below the log start offset. */
+async function addAges(ports: MeterPorts, partitions: readonly PartitionProgress[]): Promise<Set<PartitionProgress>> {
+  const { nodeId, brokerClient, image, clock, seenRecords } = ports;
+  const deleted = new Set<PartitionProgress>();
+  let isLate = false;
   const searches = Array.from(byLeader(image(), partitions), async ([leader, led]) => {
-    const positions = led.map(({ topic, partition, offset, done }) => {
-      return { topic, partition, offset: Number.isNaN(offset) ? done : offset };
-    });
+    const positions = led.map(({ topic, partition, position }) => ({ topic, partition, offset: position }));
     const records =
       leader === nodeId
         ? await ports.nextRecords.find(positions)
         : (await brokerClient.send(leader, FIND_NEXT_RECORDS, { positions })).records;
+    if (isLate) return;
 
-    for (const [at, { offset, timestamp }] of records.entries()) {
+    for (const [at, next] of records.entries()) {
       const each = led[at]!;
-      // The marker that ends a transaction has an offset, which most clients never commit.
-      if (offset >= each.end) each.lag = 0;
-      each.ageMs = each.lag === 0 ? 0 : Math.max(0, clock.now() - timestamp);
+      if (next.logStartOffset > each.position) deleted.add(each);
+      // Markers and aborted records have offsets, which most clients never commit.
+      if (seenRecords.update(positions[at]!, next) >= each.end) each.lag = 0;
+      else if (next.isCutShort) each.lag = Number.NaN;
+      each.ageMs = each.lag === 0 ? 0 : Math.max(0, clock.now() - next.timestamp);
     }
   });
   // The ages stay unknown if a leader is unreachable, or runs Apache Kafka.
   if (searches.length > 0) await waitAtMost(clock, SEARCH_TIMEOUT_MS + 500, Promise.allSettled(searches));
-}
-
-function withoutEnds(group: GroupPositions): GroupLag {
-  const topics = Array.from(group.topics, ([{ name: topic, id: topicId, partitions: all }, offsets]) => {
-    const partitions = Array.from({ length: all.size }, (_, partition): PartitionLag => {
-      const offset = offsets.get(partition) ?? Number.NaN;
-      return { topic, partition, offset, done: offset, end: Number.NaN, lag: Number.NaN, ageMs: Number.NaN };
-    });
-    return { topic, topicId, partitions };
-  });
-  return { ...group, topics };
+  isLate = true;
+  return deleted;
 }
 
 function localOffset(partition: Partition, timestamp: number): number {
@@ -179,8 +192,8 @@ function localOffset(partition: Partition, timestamp: number): number {
 }
 
 /** Selects up to `MAX_AGES` lagging partitions: as many for each topic of each group, and those with the most lag. */
-async function mostLagging(groups: readonly GroupLag[], slices: Slices): Promise<PartitionLag[]> {
-  const byTopic: PartitionLag[][] = [];
+async function mostLagging(groups: readonly GroupProgress[], slices: Slices): Promise<PartitionProgress[]> {
+  const byTopic: PartitionProgress[][] = [];
   for (const { topics } of groups) {
     if (slices.isOver) await slices.pause();
     for (const { partitions } of topics) {
@@ -189,23 +202,10 @@ async function mostLagging(groups: readonly GroupLag[], slices: Slices): Promise
     }
   }
 
-  const selected: PartitionLag[] = [];
+  const selected: PartitionProgress[] = [];
   for (let rank = 0, left = byTopic; left.length > 0 && selected.length < MAX_AGES; rank++) {
     for (const lagging of left) selected.push(lagging[rank]!);
     left = left.filter(({ length }) => length > rank + 1);
   }
   return selected.slice(0, MAX_AGES);
-}
-
-/** A group's total lag in a topic, and the age of its oldest unread record there. */
-export function totalsOf({ partitions }: TopicLag): { readonly lag: number; readonly ageMs: number } {
-  const lag = totalLag(partitions) ?? Number.NaN;
-  if (Number.isNaN(lag)) return { lag, ageMs: Number.NaN };
-
-  // A consumer that starts at the latest offset commits nothing in a quiet partition, and will never read its records.
-  const committed = partitions.filter(({ offset }) => !Number.isNaN(offset));
-  const lagging = (committed.length > 0 ? committed : partitions).filter((each) => each.lag > 0);
-  const ages = lagging.map(({ ageMs }) => ageMs).filter((ageMs) => !Number.isNaN(ageMs));
-  const isUnknown = lagging.length > 0 && ages.length === 0;
-  return { lag, ageMs: isUnknown ? Number.NaN : ages.reduce((oldest, ageMs) => Math.max(oldest, ageMs), 0) };
 }

@@ -1,27 +1,43 @@
+import { LRUCache } from 'lru-cache';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { DESCRIBE_LAG } from '../../../protocol/samsa/schema/describe-lag.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
+import { type Outlook, outlookFromRates, worstOutlook } from '../../client/groups/outlook.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import type { Timer } from '../../common/platform/clock.ts';
-import type { GroupPositions } from '../coordinator/group/group-positions.ts';
 import { toCoordinatorError } from '../coordinator/runtime/errors.ts';
 import type { BrokerContext } from '../handlers/context.ts';
-import { LagHistory, type LagSeries, type Rates, UNKNOWN_RATES } from './lag-history.ts';
-import { type GroupLag, measureLag, totalsOf } from './lag-meter.ts';
+import {
+  type GroupProgress,
+  type LeftTopics,
+  leftTopicsOf,
+  progressFrom,
+  readTopics,
+  type TopicProgress,
+  totalsOf,
+} from './group-progress.ts';
+import { LagHistory, type LagSeries, UNKNOWN_RATES } from './lag-history.ts';
+import { type MeterPorts, measureLag } from './lag-meter.ts';
 import { NextRecords } from './next-records.ts';
-import type { LagPorts } from './ports.ts';
-import { type RisingLag, riseOf } from './rising-lag.ts';
+import type { LagPorts, PositionObserver } from './ports.ts';
+import { type RisingLag, risingLagOf } from './rising-lag.ts';
+import { SeenRecords } from './seen-records.ts';
 import { SAMPLE_MS, ticksBetween } from './series.ts';
 import { TopicTraffic } from './topic-traffic.ts';
 
 /** Together, they take about 25 MB. Beyond them, groups without members are the first to have no history. */
 const MAX_HISTORIES = 2000;
 const MAX_PARTITIONS = 20_000;
+/** Partitions that are behind have an hour of their own, in up to 12 MB. Further ones are judged only with their topic. */
+const MAX_PARTITION_SERIES = 2000;
+const MAX_LEFT_TOPICS = 20_000;
 /** While sampling is held up for longer, the rates are unknown. */
 const MAX_MISSED_TICKS = 3;
 const LOSS_CHECK_MS = 1000;
 
 type DescribedGroup = Decoded<(typeof DESCRIBE_LAG)[1]>['groups'][number];
+
+type DescribedTopic = DescribedGroup['topics'][number];
 
 type DescribeOptions = Parameters<BrokerContext['lag']['describe']>[1];
 
@@ -38,7 +54,14 @@ interface SampledGroup {
 export class LagMonitor {
   readonly nextRecords: NextRecords;
   readonly traffic: TopicTraffic;
-  readonly #ports: LagPorts & { readonly nextRecords: NextRecords };
+  readonly seenRecords: SeenRecords;
+  readonly #ports: MeterPorts;
+  #observer: PositionObserver | undefined;
+  /** By group ID. A group that loses its members has not returned to these topics. */
+  readonly #leftTopics = new LRUCache<string, LeftTopics>({
+    maxSize: MAX_LEFT_TOPICS,
+    sizeCalculation: ({ size }) => size,
+  });
   #groups = new Map<string, SampledGroup>();
   /** The groups whose offsets were reset since the current or last sample began. */
   readonly #altered = new Set<string>();
@@ -51,9 +74,16 @@ export class LagMonitor {
   constructor(ports: LagPorts) {
     this.nextRecords = new NextRecords(ports);
     this.traffic = new TopicTraffic(ports);
-    this.#ports = { ...ports, nextRecords: this.nextRecords };
+    this.seenRecords = new SeenRecords(ports.image);
+    const observe: PositionObserver = async (queries) => (await this.#observer?.(queries)) ?? [];
+    this.#ports = { ...ports, nextRecords: this.nextRecords, seenRecords: this.seenRecords, observe };
     ports.limits.watch('lag-histories', () => ({ used: this.#usage.histories, max: MAX_HISTORIES }));
     ports.limits.watch('lag-partitions', () => ({ used: this.#usage.partitions, max: MAX_PARTITIONS }));
+  }
+
+  /** Without an observer, a group's position is unknown until it commits. */
+  observeWith(observer: PositionObserver): void {
+    this.#observer = observer;
   }
 
   start(): void {
@@ -79,11 +109,25 @@ export class LagMonitor {
   }
 
   /** Measures the current lag. Omits the groups that do not exist, or that another broker coordinates. */
-  async measure(groupIds: readonly string[]): Promise<GroupLag[]> {
-    return measureLag(this.#ports, await Array.fromAsync(this.#positionsOf(groupIds)));
+  async measure(groupIds: readonly string[]): Promise<GroupProgress[]> {
+    return this.#measure(await Array.fromAsync(this.#positionsOf(groupIds)));
   }
 
-  async *#positionsOf(groupIds: readonly string[]): AsyncGenerator<GroupPositions> {
+  async #measure(groups: GroupProgress[]): Promise<GroupProgress[]> {
+    await measureLag(this.#ports, groups);
+    for (const group of groups) {
+      if (group.topics.some(({ isLeftOver }) => isLeftOver)) this.#leftTopics.set(group.groupId, leftTopicsOf(group));
+      else this.#leftTopics.delete(group.groupId);
+    }
+    return groups;
+  }
+
+  /** Whether a group's offsets in a topic were left over when it was last measured. */
+  isLeftOver(groupId: string, topic: string): boolean {
+    return this.#leftTopics.peek(groupId)?.has(this.#ports.image().topicsByName.get(topic)?.id ?? '') ?? false;
+  }
+
+  async *#positionsOf(groupIds: readonly string[]): AsyncGenerator<GroupProgress> {
     const slices = this.#ports.timeBudget.slices().begin();
     const { groups, clock } = this.#ports;
     const deadlineMs = clock.monotonic() + LOSS_CHECK_MS;
@@ -96,7 +140,7 @@ export class LagMonitor {
         await waitAtMost(clock, deadlineMs - clock.monotonic(), Promise.allSettled([checking]));
         positions = await groups.positions(groupId).catch(unlessMoved);
       }
-      if (positions !== undefined) yield positions;
+      if (positions !== undefined) yield progressFrom(positions, this.#leftTopics.peek(groupId), clock.now());
     }
   }
 
@@ -112,16 +156,11 @@ export class LagMonitor {
     return described;
   }
 
-  #describe({ groupId, topics: all }: GroupLag, options: DescribeOptions): DescribedGroup {
+  #describe({ groupId, topics: all }: GroupProgress, options: DescribeOptions): DescribedGroup {
     const { isVisible, withPartitions, withHistory } = options;
     const topics = all.filter(({ topic }) => isVisible(topic));
     const histories = this.#isCurrent(groupId) ? this.#groups.get(groupId)?.histories : undefined;
-    const described = topics.map((each) => {
-      const history = histories?.get(each.topicId);
-      const ratesOf = (partition: number): Rates => history?.ratesOf(partition) ?? UNKNOWN_RATES;
-      const partitions = withPartitions ? each.partitions.map((one) => ({ ...one, ...ratesOf(one.partition) })) : [];
-      return { topic: each.topic, ...totalsOf(each), ...(history?.rates() ?? UNKNOWN_RATES), partitions };
-    });
+    const described = topics.map((each) => describeTopic(each, histories?.get(each.topicId), withPartitions));
     const series = withHistory ? topics.flatMap(({ topicId }) => histories?.get(topicId)?.series ?? []) : [];
     return { groupId, topics: described, history: summed(series) };
   }
@@ -153,13 +192,13 @@ export class LagMonitor {
       this.#rising = this.#rising.filter(({ groupId }) => !this.#altered.has(groupId));
       this.#altered.clear();
       const monotonicMs = this.#ports.clock.monotonic();
-      await this.#record(tick, monotonicMs, await measureLag(this.#ports, await this.#positionsWithinLimits()));
+      await this.#record(tick, monotonicMs, await this.#measure(await this.#positionsWithinLimits()));
     } finally {
       this.#isSampling = false;
     }
   }
 
-  async #positionsWithinLimits(): Promise<GroupPositions[]> {
+  async #positionsWithinLimits(): Promise<GroupProgress[]> {
     const listed = await this.#ports.groups.list();
     const { active = [], empty = [] } = Object.groupBy(listed, (each) =>
       each.groupState === 'Empty' ? 'empty' : 'active',
@@ -167,11 +206,11 @@ export class LagMonitor {
     // Groups without topics take no history, so read some more than can have one.
     const groupIds = [...active, ...empty].slice(0, 2 * MAX_HISTORIES).map(({ groupId }) => groupId);
 
-    const selected: GroupPositions[] = [];
+    const selected: GroupProgress[] = [];
     let usage = { histories: 0, partitions: 0 };
     for await (const group of this.#positionsOf(groupIds)) {
-      const histories = usage.histories + group.topics.size;
-      const partitions = group.topics.keys().reduce((sum, topic) => sum + topic.partitions.size, usage.partitions);
+      const histories = usage.histories + group.topics.length;
+      const partitions = group.topics.reduce((sum, topic) => sum + topic.partitions.length, usage.partitions);
       if (histories > MAX_HISTORIES || partitions > MAX_PARTITIONS) continue;
       usage = { histories, partitions };
       selected.push(group);
@@ -180,23 +219,27 @@ export class LagMonitor {
     return selected;
   }
 
-  async #record(tick: number, monotonicMs: number, measured: readonly GroupLag[]): Promise<void> {
+  async #record(tick: number, monotonicMs: number, measured: readonly GroupProgress[]): Promise<void> {
     const slices = this.#ports.timeBudget.slices().begin();
     const groups = new Map<string, SampledGroup>();
     const rising: RisingLag[] = [];
-    for (const { groupId, isShare, wasJoined, members, topics } of measured) {
-      if (slices.isOver) await slices.pause();
-      const histories = new Map<string, LagHistory>();
-      for (const each of topics) {
-        const { topic, topicId } = each;
-        const earlier = this.#groups.get(groupId)?.histories.get(topicId);
-        const history = earlier === undefined || earlier.isRewoundBy(each) ? new LagHistory() : earlier;
-        history.add(tick, monotonicMs, each);
-        histories.set(topicId, history);
+    const budget = { left: MAX_PARTITION_SERIES };
+    for (const { histories } of this.#groups.values()) {
+      for (const { behind } of histories.values()) budget.left -= behind.size;
+    }
 
-        const rise = riseOf(history.series);
-        if (rise === undefined) continue;
-        rising.push({ ...rise, groupId, isShare, members, topic, topicId, lags: history.lags() });
+    for (const group of measured) {
+      if (slices.isOver) await slices.pause();
+      const { groupId, wasJoined } = group;
+      const histories = new Map<string, LagHistory>();
+      for (const topic of readTopics(group)) {
+        const earlier = this.#groups.get(groupId)?.histories.get(topic.topicId);
+        const history = earlier === undefined || earlier.isRewoundBy(topic) ? new LagHistory() : earlier;
+        history.add(tick, monotonicMs, topic, budget);
+        histories.set(topic.topicId, history);
+
+        const rise = risingLagOf(group, topic, history);
+        if (rise !== undefined) rising.push(rise);
       }
       groups.set(groupId, { wasJoined, histories });
     }
@@ -204,6 +247,24 @@ export class LagMonitor {
     this.#rising = rising;
     this.#sampledTick = tick;
   }
+}
+
+function describeTopic(
+  progress: TopicProgress,
+  sampled: LagHistory | undefined,
+  withPartitions: boolean,
+): DescribedTopic {
+  const { topic, isLeftOver } = progress;
+  const history = isLeftOver ? undefined : sampled;
+  const outlooks: Outlook[] =
+    history?.outlooks(progress) ?? progress.partitions.map(({ lag }) => outlookFromRates({ lag, ...UNKNOWN_RATES }));
+  const partitions = (withPartitions ? progress.partitions : []).map((each) => {
+    const rates = history?.ratesOf(each.partition) ?? UNKNOWN_RATES;
+    return { ...each, ...rates, ...outlooks[each.partition]! };
+  });
+
+  const outlook = worstOutlook(outlooks.filter((_, at) => progress.partitions[at]!.isRead));
+  return { topic, isLeftOver, ...totalsOf(progress), ...(history?.rates() ?? UNKNOWN_RATES), ...outlook, partitions };
 }
 
 function unlessMoved(failure: unknown): undefined {

@@ -1,8 +1,9 @@
-import { BatchView } from '../../../protocol/records/batch.ts';
+import { type BatchView, batches } from '../../../protocol/records/batch.ts';
 import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { retryOriginOf } from '../../../protocol/samsa/retry-origin.ts';
 import { RETRY_TOPIC_PREFIX } from '../../../protocol/samsa/scheduling.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import { abortedFilter } from '../../client/messages.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { waitAtMost } from '../../common/async/sleep.ts';
 import { inlineRecords } from '../../common/records/inline.ts';
@@ -13,8 +14,9 @@ import type { LagPorts } from './ports.ts';
 /** A slow disk or object store leaves the remaining records unknown. */
 export const SEARCH_TIMEOUT_MS = 1500;
 const MAX_BYTES_PER_SEARCH = 64 * 1024 ** 2;
-/** How many markers and aborted batches are skipped in one partition. */
-const MAX_BATCHES = 20;
+/** A search reads one batch first. If that is a marker or aborted, it reads on in up to `MAX_READS` pieces of this size. */
+const SKIP_BYTES = 256 * 1024;
+const MAX_READS = 20;
 const MAX_CACHED = 4000;
 const PARALLEL_READS = 4;
 
@@ -26,13 +28,24 @@ export interface Position extends TopicPartition {
 export interface NextRecord {
   readonly offset: number;
   readonly timestamp: number;
+  readonly logStartOffset: number;
+  readonly retainedOffset: number;
+  readonly isCutShort: boolean;
 }
+
+/** How far a search has got. The timestamp is undefined unless it has found a record. */
+interface Found {
+  readonly offset: number;
+  readonly timestamp: number | undefined;
+}
+
+const NOTHING = { timestamp: Number.NaN, logStartOffset: -1, retainedOffset: -1, isCutShort: false };
 
 /** Finds the first record that a consumer would receive from a position, in the partitions that this broker leads. */
 export class NextRecords {
   readonly #ports: LagPorts;
-  /** A group that has stopped needs no further reads, which could go to remote storage. */
-  readonly #cache = new Map<string, NextRecord>();
+  /** A group that has stopped needs no further reads, which could go to remote storage. A long search continues here. */
+  readonly #cache = new Map<string, Found>();
 
   constructor(ports: LagPorts) {
     this.#ports = ports;
@@ -40,7 +53,7 @@ export class NextRecords {
 
   async find(positions: readonly Position[]): Promise<NextRecord[]> {
     const { clock, timeBudget, replicas } = this.#ports;
-    const found = positions.map(({ offset }) => ({ offset, timestamp: Number.NaN }));
+    const found = positions.map(({ offset }): NextRecord => ({ ...NOTHING, offset }));
     const slices = timeBudget.slices().begin();
     const budget = { bytes: MAX_BYTES_PER_SEARCH };
 
@@ -53,7 +66,10 @@ export class NextRecords {
       const next = await this.#findFrom(partition, from, budget).catch(() => undefined);
       if (next === undefined) return;
       // Records that were deleted unread still count as lag.
-      found[at] = from === position.offset ? next : { offset: position.offset, timestamp: next.timestamp };
+      found[at] =
+        from === position.offset
+          ? next
+          : { ...next, offset: position.offset, logStartOffset: from, retainedOffset: next.offset };
     });
     await waitAtMost(clock, SEARCH_TIMEOUT_MS, searching);
     budget.bytes = 0;
@@ -63,40 +79,44 @@ export class NextRecords {
   async #findFrom(partition: Partition, from: number, budget: { bytes: number }): Promise<NextRecord> {
     const { log, topicId, topicPartition } = partition;
     const key = `${topicId} ${topicPartition.partition} ${partition.leaderEpoch} ${from}`;
-    const cached = this.#cache.get(key);
-    if (cached !== undefined) return cached;
+    const isRetryTopic = topicPartition.topic.startsWith(RETRY_TOPIC_PREFIX);
 
-    let offset = from;
-    for (let read = 0; read < MAX_BATCHES && offset < log.highWatermark && budget.bytes > 0; read++) {
+    let found = this.#cache.get(key) ?? { offset: from, timestamp: undefined };
+    for (let reads = 0; found.timestamp === undefined && found.offset < log.highWatermark; reads++) {
+      const { offset } = found;
+      if (reads === MAX_READS || budget.bytes <= 0) return { ...NOTHING, offset, isCutShort: offset > from };
+
       const isDecided = offset < log.lastStableOffset;
       const isolation = isDecided ? 'lastStable' : 'highWatermark';
-      const data = await log.read(offset, { maxBytes: 1, minOneMessage: true, isolation });
+      // The marker of the previous transaction is usually followed by a record.
+      const data = await log.read(offset, { maxBytes: reads < 2 ? 1 : SKIP_BYTES, minOneMessage: true, isolation });
       if (data.sizeInBytes === 0) break;
       budget.bytes -= data.sizeInBytes;
-      const timestamp = firstTimestamp(data, offset, topicPartition.topic.startsWith(RETRY_TOPIC_PREFIX));
+      found = firstRecord(data, offset, isRetryTopic);
       for (const buffer of data.records) this.#ports.buffers.release(buffer);
 
-      if (timestamp !== undefined) {
-        const next = { offset, timestamp: timestamp < 0 ? Number.NaN : timestamp };
-        if (this.#cache.size >= MAX_CACHED) this.#cache.clear();
-        if (isDecided) this.#cache.set(key, next);
-        return next;
-      }
-      offset = data.nextOffset;
+      if (this.#cache.size >= MAX_CACHED) this.#cache.clear();
+      if (isDecided) this.#cache.set(key, found);
     }
-    return { offset, timestamp: Number.NaN };
+    const { offset, timestamp = -1 } = found;
+    return { ...NOTHING, offset, timestamp: timestamp < 0 ? Number.NaN : timestamp };
   }
 }
 
-/** Returns undefined if the batch has nothing for a consumer from `offset`. */
-function firstTimestamp(data: FetchData, offset: number, isRetryTopic: boolean): number | undefined {
-  const batch = new BatchView(data.records[0]!);
-  const isAborted =
-    batch.isTransactional &&
-    data.abortedTransactions?.some(
-      (each) => each.producerId === batch.producerId && each.firstOffset <= batch.baseOffset,
-    );
-  if (batch.isControl || isAborted) return undefined;
+function firstRecord(data: FetchData, offset: number, isRetryTopic: boolean): Found {
+  const isAborted = abortedFilter(data.abortedTransactions ?? []);
+  for (const buffer of data.records) {
+    for (const batch of batches(buffer)) {
+      if (isAborted(batch) || batch.isControl) continue;
+      const timestamp = firstTimestamp(batch, offset, isRetryTopic);
+      if (timestamp !== undefined) return { offset: Math.max(offset, batch.baseOffset), timestamp };
+    }
+  }
+  return { offset: data.nextOffset, timestamp: undefined };
+}
+
+/** Returns undefined if the batch has no record from `offset`. */
+function firstTimestamp(batch: BatchView, offset: number, isRetryTopic: boolean): number | undefined {
   // The records of a batch are rarely far apart in time, so decompressing it is not worth the cost.
   if (batch.magic < 2 || batch.compression !== 'none') return batch.maxTimestamp;
 

@@ -3,8 +3,8 @@
  * its low points count: the lowest lag of each period must exceed that of the period before.
  */
 import { MIN_LAG } from '../../client/groups/outlook.ts';
-import { commitAtOrBefore, currentCommit, type LagSeries, type Rates } from './lag-history.ts';
-import type { GroupLag, TopicLag } from './lag-meter.ts';
+import { type GroupProgress, type TopicProgress, totalsOf } from './group-progress.ts';
+import { commitAtOrBefore, currentCommit, type LagHistory, type LagSeries, type Rates } from './lag-history.ts';
 import { SAMPLE_MS } from './series.ts';
 
 /** In samples. The longer periods reveal a consumer that is only a few percent too slow. */
@@ -19,13 +19,59 @@ interface Rise extends Rates {
   readonly forMs: number;
 }
 
-/** A topic in which a group commits, but its lag has risen for minutes. */
+interface Backlog extends Rates {
+  readonly lag: number;
+  /** For how long the lag has risen. Null if that is not long enough to tell. */
+  readonly forMs: number | null;
+}
+
+/** A topic in which a group commits, but the lag of a partition, or of all together, has risen for minutes. */
 export interface RisingLag
-  extends Rise,
-    Pick<GroupLag, 'groupId' | 'isShare' | 'members'>,
-    Omit<TopicLag, 'partitions'> {
-  /** By partition. */
-  readonly lags: readonly number[];
+  extends Pick<GroupProgress, 'groupId' | 'isShare' | 'members'>,
+    Pick<TopicProgress, 'topic' | 'topicId'> {
+  readonly partitionCount: number;
+  /** How many partitions are behind, and receive more than the group handles. */
+  readonly growing: number;
+  readonly total: Backlog;
+  /** The partition whose lag grows fastest. */
+  readonly worst: Backlog & { readonly partition: number };
+}
+
+export function risingLagOf(group: GroupProgress, topic: TopicProgress, history: LagHistory): RisingLag | undefined {
+  const ofTopic = riseOf(history.series);
+  const rises = new Map<number, Rise>();
+  for (const [partition, series] of topic.partitions.length === 1 ? [[0, history.series] as const] : history.behind) {
+    const rise = series === history.series ? ofTopic : riseOf(series);
+    if (rise !== undefined) rises.set(partition, rise);
+  }
+  if (ofTopic === undefined && rises.size === 0) return undefined;
+
+  const outlooks = history.outlooks(topic);
+  const read = topic.partitions.filter(({ isRead }) => isRead);
+  const backlogs = read.map(({ partition, lag }) => {
+    return { partition, lag, forMs: null, ...history.ratesOf(partition), ...rises.get(partition) };
+  });
+  const growthOf = ({ inPerSecond, outPerSecond }: Rates): number => inPerSecond - outPerSecond || 0;
+  const growing = backlogs.filter(
+    (each) =>
+      each.forMs !== null || (each.lag > 0 && growthOf(each) > 0 && outlooks[each.partition]!.trend !== 'keeping up'),
+  );
+  // Without a rise of the total, only a partition's own rise is evidence.
+  const suspects = ofTopic === undefined ? growing.filter(({ forMs }) => forMs !== null) : backlogs;
+  const worst = suspects.reduce((a, b) => (growthOf(b) > growthOf(a) ? b : a));
+
+  const { groupId, isShare, members } = group;
+  return {
+    groupId,
+    isShare,
+    members,
+    topic: topic.topic,
+    topicId: topic.topicId,
+    partitionCount: read.length,
+    growing: growing.length,
+    total: { lag: totalsOf(topic).lag, forMs: null, ...history.rates(), ...ofTopic },
+    worst,
+  };
 }
 
 export function riseOf(series: LagSeries): Rise | undefined {

@@ -1,5 +1,5 @@
 import { gauge, type MetricFamily, type Sample } from '../../common/metrics/metric-family.ts';
-import { type GroupLag, type TopicLag, totalsOf } from '../lag/lag-meter.ts';
+import { type GroupProgress, readTopics, type TopicProgress, totalsOf } from '../lag/group-progress.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** The lag of the groups that this broker coordinates, in all partitions. An unknown value has no sample. */
@@ -13,6 +13,11 @@ export async function lagMetrics({ groups, lag }: Pick<ObservedParts, 'groups' |
       'kafka_consumergroup_members',
       'Members of a group',
       consumers.map((group) => ({ labels: labelsOf(group), value: group.members })),
+    ),
+    gauge(
+      'samsa_consumergroup_in_use',
+      'Whether a group has members, or has committed in the last ten minutes',
+      consumers.map((group) => ({ labels: labelsOf(group), value: Number(group.isInUse) })),
     ),
     gauge(
       'kafka_consumergroup_current_offset',
@@ -42,26 +47,29 @@ export async function lagMetrics({ groups, lag }: Pick<ObservedParts, 'groups' |
   ];
 }
 
-function labelsOf({ groupId, isShare }: GroupLag): Record<string, string> {
+function labelsOf({ groupId, isShare }: GroupProgress): Record<string, string> {
   return isShare ? { sharegroup: groupId } : { consumergroup: groupId };
 }
 
-/** A consumer that never commits would seem to lag by the whole topic, so only topics with an offset count. */
-function startedTopics({ topics }: GroupLag): TopicLag[] {
-  return topics.filter(({ partitions }) => partitions.some(({ offset }) => !Number.isNaN(offset)));
+/** A consumer that stores its offsets elsewhere would seem to lag by all that it has read. */
+function judgedTopics(group: GroupProgress): TopicProgress[] {
+  return readTopics(group).filter(({ partitions }) =>
+    partitions.some(({ offset, isStuckAtStart }) => isStuckAtStart || !Number.isNaN(offset)),
+  );
 }
 
-function* byPartition(groups: readonly GroupLag[], field: 'offset' | 'lag'): Generator<Sample> {
+function* byPartition(groups: readonly GroupProgress[], field: 'offset' | 'lag'): Generator<Sample> {
   for (const group of groups) {
-    for (const { topic, partition, [field]: value } of startedTopics(group).flatMap(({ partitions }) => partitions)) {
+    const topics = field === 'offset' ? group.topics : judgedTopics(group);
+    for (const { topic, partition, [field]: value } of topics.flatMap(({ partitions }) => partitions)) {
       if (!Number.isNaN(value)) yield { labels: { ...labelsOf(group), topic, partition }, value: Math.max(0, value) };
     }
   }
 }
 
-function* ages(groups: readonly GroupLag[]): Generator<Sample> {
+function* ages(groups: readonly GroupProgress[]): Generator<Sample> {
   for (const group of groups) {
-    for (const each of startedTopics(group)) {
+    for (const each of judgedTopics(group)) {
       const { ageMs } = totalsOf(each);
       if (!Number.isNaN(ageMs)) yield { labels: { ...labelsOf(group), topic: each.topic }, value: ageMs / 1000 };
     }

@@ -6,7 +6,7 @@ import type { Member } from '../../client/groups/descriptions.ts';
 import { groupNotes, shownState } from '../../client/groups/group-notes.ts';
 import { findGroup, type Lag } from '../../client/groups/groups.ts';
 import { hotKeyOf } from '../../client/groups/hot-key.ts';
-import { age, FALLING_BEHIND, outlookOf } from '../../client/groups/outlook.ts';
+import { age, describeWorst, FALLING_BEHIND, outlookOf } from '../../client/groups/outlook.ts';
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
 import { progressOf } from '../../client/groups/progress.ts';
 import { totalLag } from '../../client/groups/total-lag.ts';
@@ -14,6 +14,7 @@ import { applicationFindings } from '../../client/samsa/diagnostics.ts';
 import { rebalancesOf } from '../../client/samsa/rebalances.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
 import { sleep } from '../../common/async/sleep.ts';
+import { commandLines } from '../../common/text/advice.ts';
 import { count, perSecond } from '../../common/text/wording.ts';
 import { AgeMeter } from './group-ages.ts';
 import { type MemberChange, MemberChanges } from './group-changes.ts';
@@ -43,7 +44,13 @@ export async function describeGroups(session: Session, groupIds: readonly string
     for (const [groupId, meter] of meters) described.push(await describe(cluster, groupId, meter));
 
     if (flags.watch && !output.isJson) stdout.write(stdout.isTTY ? CLEAR_SCREEN : '\n');
-    output.json(described.map((each) => ({ ...each, findings: output.runnable(each.findings) })));
+    output.json(
+      described.map((each) => ({
+        ...each,
+        leftOver: output.runnable(each.leftOver),
+        findings: output.runnable(each.findings),
+      })),
+    );
     if (!output.isJson) for (const each of described) print(output, each);
     // The sleep fails only when the command is stopped.
     await sleep(cluster.ports.clock, REFRESH_MS, stopped).catch(() => {});
@@ -63,6 +70,7 @@ async function describe(cluster: Cluster, groupId: string, meters: Meters) {
     : await meters.ages.withAges(cluster, meters.rates.withRates(reported, clock.monotonic()));
   const offsets = progress.partitions.map(({ member, ...rest }) => ({
     ...rest,
+    outlook: outlookOf(rest),
     member: member?.memberId ?? null,
     host: member?.host ?? null,
   }));
@@ -78,7 +86,15 @@ async function describe(cluster: Cluster, groupId: string, meters: Meters) {
   const memberChanges = meters.members.update(members, clock.now());
 
   const { lag, ageMs, inPerSecond, outPerSecond } = progress;
-  const total = { lag, ageMs, inPerSecond, outPerSecond, outlook: outlookOf(progress) };
+  const total = {
+    lag,
+    ageMs,
+    inPerSecond,
+    outPerSecond,
+    outlook: outlookOf(progress),
+    worstPartition: describeWorst(progress.partitions),
+    leftOver: progress.leftOver,
+  };
   return {
     group: groupId,
     type,
@@ -112,6 +128,11 @@ function print(output: Output, described: Described): void {
   else if (queue !== undefined) printQueue(output, queue);
   else printOffsets(output, offsets);
 
+  for (const each of output.runnable(described.leftOver)) {
+    output.line(`offsets left over in ${each.topic}, which the group no longer reads`);
+    for (const line of commandLines(each)) output.line(`  ${line}`);
+  }
+
   if (members.length > 0) printMembers(output, members);
   printChanges(output, described.memberChanges);
   if (findings.length > 0) output.line();
@@ -119,7 +140,7 @@ function print(output: Output, described: Described): void {
 }
 
 /** Prints nothing until there is more to say than the lag. */
-function printProgress(output: Output, { ageMs, inPerSecond, outPerSecond, outlook }: Described): void {
+function printProgress(output: Output, { ageMs, inPerSecond, outPerSecond, outlook, worstPartition }: Described): void {
   const parts: string[] = [];
   if (ageMs) parts.push(`${age(ageMs)} behind`);
   if (inPerSecond !== null && outPerSecond !== null) {
@@ -128,6 +149,7 @@ function printProgress(output: Output, { ageMs, inPerSecond, outPerSecond, outlo
   if (parts.length === 0) return;
   if (outlook !== null) parts.push(outlook === FALLING_BEHIND ? output.style('yellow', outlook) : outlook);
   output.line(parts.join('  '));
+  if (worstPartition !== null) output.line(`at worst, ${worstPartition}`);
 }
 
 /** Omits the age and the rates while no partition has them. */
@@ -150,9 +172,7 @@ function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
   const notes = [
     ...(ahead > 0 ? [`committed beyond the end of ${count(ahead, 'partition')}`] : []),
     ...(unknown > 0 ? [`unknown in ${count(unknown, 'partition')}`] : []),
-    ...(uncommitted > 0
-      ? [`${count(uncommitted, 'partition')} without a committed offset counted from the start`]
-      : []),
+    ...(uncommitted > 0 ? [`${count(uncommitted, 'partition')} without a committed offset`] : []),
   ];
   return `${unknown > 0 ? 'at least ' : ''}${totalLag(known) ?? 0}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
 }

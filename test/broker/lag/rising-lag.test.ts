@@ -42,8 +42,11 @@ function run({ written, capacity, commitEvery = 5, batch, backlog = 0 }: Model, 
     if (second % 10 !== phase) continue;
     const done = committed || 0;
     const offsets = { offset: committed, done, end: Math.floor(end), lag: Math.floor(end) - done };
-    const partitions = [{ topic: 't', partition: 0, ageMs: 0, ...offsets }];
-    history.add(Math.floor(second / 10), second * 1000, { topic: 't', topicId: '', partitions });
+    const partitions = [
+      { topic: 't', partition: 0, position: done, ageMs: 0, isRead: true, isStuckAtStart: false, ...offsets },
+    ];
+    const topic = { topic: 't', topicId: '', committedMs: 0, isLeftOver: false, partitions };
+    history.add(Math.floor(second / 10), second * 1000, topic, { left: 0 });
     samples.push({ second, rise: riseOf(history.series), rates: history.rates() });
   }
   return { rate, samples };

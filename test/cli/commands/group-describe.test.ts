@@ -24,7 +24,7 @@ function at(partition: number, offset: number | null, end: number): PartitionPro
 
 /** What Apache Kafka reports. */
 function unsampled(...partitions: PartitionProgress[]): GroupProgress {
-  return { ...totalProgress(partitions), isSampled: false, partitions, history: [] };
+  return { ...totalProgress(partitions), isSampled: false, partitions, leftOver: [], history: [] };
 }
 
 async function start() {

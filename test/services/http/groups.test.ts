@@ -37,9 +37,10 @@ async function join({ url }: TestHttp, group: string): Promise<string> {
 
 /** The rates are null until the coordinator has taken two samples. */
 const rate = expect.toSatisfy((value) => value === null || value >= 0);
+const outlook = expect.toSatisfy((value) => value === null || typeof value === 'string');
 const RATES = { inPerSecond: rate, outPerSecond: rate };
-const MEASURED = { timeLagMs: expect.any(Number), ...RATES };
-const UNKNOWN = { lag: null, timeLagMs: null, inPerSecond: null, outPerSecond: null };
+const MEASURED = { timeLagMs: expect.any(Number), ...RATES, outlook };
+const UNKNOWN = { lag: null, timeLagMs: null, inPerSecond: null, outPerSecond: null, outlook: null };
 
 describe('GET /groups', () => {
   test('lists the groups that consume a topic, and their lag on that topic, when a topic filter is given', async () => {
@@ -57,6 +58,7 @@ describe('GET /groups', () => {
     expect((await http.call('GET', '/groups')).body).toEqual({ groups: [] });
     await commit(http, 'readers', 1, 0);
     await commit(http, 'älter/als ?', 3, 1);
+    await commit(http, 'members', 0, 0);
     await join(http, 'members');
     const group = { type: 'classic', state: 'Empty', members: 0, ...MEASURED };
     expect((await http.call('GET', '/groups')).body.groups).toEqual([
@@ -98,6 +100,8 @@ describe('GET /groups', () => {
       coordinator: 1,
       members: [],
       offsets: [],
+      worstPartition: null,
+      leftOver: [],
     });
   });
 });
@@ -105,6 +109,7 @@ describe('GET /groups', () => {
 describe('GET /groups/{group}', () => {
   test('returns the members and the lag of each partition', async () => {
     const http = await withMessages(await startHttp());
+    await commit(http, 'a/b', 0, 0);
     const member = await join(http, 'a/b');
     await http.call('POST', '/topics', { name: 'other', partitions: 1 });
     const { status, body } = await http.call('GET', '/groups/a%2Fb');
@@ -112,7 +117,7 @@ describe('GET /groups/{group}', () => {
     const { clientId } = body.members[0];
     expect(clientId).toMatch(/./);
     const partitions = [0, 1].map((partition) => ({ topic: 't', partition }));
-    const unread = { topic: 't', offset: null, member, ...RATES };
+    const unread = { topic: 't', offset: 0, member, ...RATES, outlook };
     expect(body).toEqual({
       rebalances: {
         total: 1,
@@ -125,6 +130,8 @@ describe('GET /groups/{group}', () => {
       state: 'Stable',
       lag: 4,
       ...MEASURED,
+      worstPartition: outlook,
+      leftOver: [],
       epoch: 2,
       assignor: 'uniform',
       coordinator: 1,

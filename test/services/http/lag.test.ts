@@ -43,23 +43,60 @@ function fill(broker: Pick<EmbeddedBroker, 'produce'>) {
   );
 }
 
-test('lag is measured from the log start offset if a partition has no committed offset', async () => {
+test('a group that never joins reads only the partitions in which it has committed', async () => {
   const broker = await startBroker({ configs, topics: { t: 3 } });
   onTestFinished(() => broker.close());
   const { get, v3, headline, commit } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
   await fill(broker);
-  await fetch(`${broker.httpUrl}/topics/t/messages?partition=2&before=4`, { method: 'DELETE' });
   await commit([0], 9);
-  expect((await get('/groups/g')).offsets).toMatchObject([
-    { offset: 9, lag: 1 },
-    { offset: null, lag: 10 },
-    { offset: null, lag: 6 },
-  ]);
-  for (const path of ['/groups', '/groups?topic=t']) expect((await get(path)).groups).toMatchObject([{ lag: 17 }]);
-  expect(await v3('lag-summary')).toMatchObject({ total_lag: 17, max_lag: 10, max_lag_partition_id: 1 });
-  expect(await headline()).toMatch(/lag 17 \(2 partitions without a committed offset counted from the start\)$/);
-  const metrics = await (await fetch(`${broker.httpUrl}/metrics`)).text();
-  expect(metrics.match(/(?<=^kafka_consumergroup_lag\{.*\} )\d+/gm)).toEqual(['1', '10', '6']);
+  expect((await get('/groups/g')).offsets).toMatchObject([{ partition: 0, offset: 9, lag: 1 }]);
+  for (const path of ['/groups', '/groups?topic=t']) expect((await get(path)).groups).toMatchObject([{ lag: 1 }]);
+  expect(await v3('lag-summary')).toMatchObject({ total_lag: 1, max_lag: 1, max_lag_partition_id: 0 });
+  expect(await headline()).toMatch(/lag 1$/);
+  expect(await scrape([broker], 'kafka_consumergroup_lag')).toEqual([1]);
+  expect(await scrape([broker], 'samsa_consumergroup_in_use')).toEqual([1]);
+});
+
+/** Runs a kafkajs member of group `g` until the test ends. */
+async function consume(broker: EmbeddedBroker, topic: string, fromBeginning: boolean): Promise<kafkajs.Consumer> {
+  const kafka = new kafkajs.Kafka({ brokers: [broker.bootstrapServers], logLevel: kafkajs.logLevel.NOTHING });
+  const consumer = kafka.consumer({ groupId: 'g', maxWaitTimeInMs: 100 });
+  onTestFinished(() => consumer.disconnect());
+  await consumer.subscribe({ topic, fromBeginning });
+  await consumer.run({ eachMessage: async () => {} });
+  return consumer;
+}
+
+test('a consumer that starts at the latest offset has no lag in the records before it', async () => {
+  const broker = await startBroker({ configs, topics: { t: 3 } });
+  onTestFinished(() => broker.close());
+  const { get, headline } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
+  await fill(broker);
+  await consume(broker, 't', false);
+  await expect.poll(() => get('/groups/g')).toMatchObject({ lag: 0, outlook: 'caught up' });
+  expect(await headline()).toMatch(/lag 0$/);
+});
+
+test('offsets in a topic that a group has left do not count, and are shown as left over', async () => {
+  const broker = await startBroker({ configs, topics: { t: 3, u: 1 } });
+  onTestFinished(() => broker.close());
+  const { get, commit } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
+  await fill(broker);
+  await commit([0], 4);
+  await broker.produce('u', { value: 'x' });
+  const consumer = await consume(broker, 'u', true);
+  await broker.waitForConsumerGroup('g');
+
+  const commands = [{ command: expect.stringContaining('group delete-offsets g --topic t') }];
+  const leftOver = [{ topic: 't', offsets: [{ partition: 0, offset: 4 }], commands }];
+  expect(await get('/groups/g')).toMatchObject({ lag: 0, offsets: [{ topic: 'u' }], leftOver });
+  expect((await cli(parseAddress(broker.bootstrapServers).port, ['group', 'describe', 'g'])).stdout).toMatch(
+    /left over in t.*\n.*group delete-offsets g --topic t/,
+  );
+  expect(await scrape([broker], 'kafka_consumergroup_lag')).toEqual([0]);
+
+  await consumer.disconnect();
+  expect(await get('/groups/g')).toMatchObject({ lag: 0, leftOver });
 });
 
 test('the time lag is the age of the oldest unconsumed message that still exists', async () => {
@@ -76,6 +113,7 @@ test('the time lag is the age of the oldest unconsumed message that still exists
   }
   await commit([0, 1], 1);
   await commit([2], 3);
+  await commit([3], 0);
   await fetch(`${broker.httpUrl}/topics/t/messages?partition=1&before=2`, { method: 'DELETE' });
   const { offsets } = await get('/groups/g?timeLag=true');
   expect(offsets.map(({ timeLagMs }: { timeLagMs: number }) => Math.round(timeLagMs / HOUR_MS))).toEqual([6, 3, 0, 9]);

@@ -139,6 +139,7 @@ describe('REST Proxy v3', () => {
     const http = await startHttp();
     const cluster = await clusterOf(http);
     await http.call('POST', '/produce', { topic: 't', value: 'x' });
+    await http.call('POST', '/groups/g/offsets', { topic: 't', to: 'earliest' });
     const member = await Client.open(`${http.url}/topics/t/consume/ws?group=g&offset=earliest`);
     member.send({ type: 'permit', count: 1 });
     await member.until(({ type }) => type === 'message');

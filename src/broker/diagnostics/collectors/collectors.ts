@@ -1,10 +1,14 @@
+import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
 import { PRODUCE } from '../../../../protocol/schema/00-produce.ts';
 import { FETCH } from '../../../../protocol/schema/01-fetch.ts';
 import { LIST_OFFSETS } from '../../../../protocol/schema/02-list-offsets.ts';
 import { METADATA } from '../../../../protocol/schema/03-metadata.ts';
+import { OFFSET_COMMIT } from '../../../../protocol/schema/08-offset-commit.ts';
+import { OFFSET_FETCH } from '../../../../protocol/schema/09-offset-fetch.ts';
 import { SASL_HANDSHAKE } from '../../../../protocol/schema/17-sasl-handshake.ts';
 import { API_VERSIONS } from '../../../../protocol/schema/18-api-versions.ts';
 import { INIT_PRODUCER_ID } from '../../../../protocol/schema/22-init-producer-id.ts';
+import { TXN_OFFSET_COMMIT } from '../../../../protocol/schema/28-txn-offset-commit.ts';
 import { SASL_AUTHENTICATE } from '../../../../protocol/schema/36-sasl-authenticate.ts';
 import { SHARE_FETCH } from '../../../../protocol/schema/78-share-fetch.ts';
 import { SHARE_ACKNOWLEDGE } from '../../../../protocol/schema/79-share-acknowledge.ts';
@@ -18,6 +22,7 @@ import { FailureCollector } from './failures.ts';
 import { LookupCollector } from './lookups.ts';
 import { type Member, MemberCollector } from './members.ts';
 import { ReadCollector } from './reads.ts';
+import { RunCollector } from './runs.ts';
 import { SampleCollector } from './samples.ts';
 import { SchemaCollector } from './schemas.ts';
 import { Incidents, WriteCollector } from './writes.ts';
@@ -35,6 +40,7 @@ export interface Sources extends DiagnosticsPorts {
 export class Collectors {
   readonly clients = new ClientTable((link) => this.#closed(link));
   readonly members = new MemberCollector();
+  readonly runs = new RunCollector();
   readonly lookups = new LookupCollector();
   readonly incidents = new Incidents();
   readonly failures: FailureCollector;
@@ -134,7 +140,8 @@ export class Collectors {
     const summary = observed.summary();
     this.lookups.completed(summary, link, nowMs);
     this.members.completed(observed, summary, link, nowMs);
-    if (observed.is(LIST_OFFSETS)) this.reads.listedOffsets(observed, link);
+    this.#followRuns(observed, summary, link, nowMs);
+    if (observed.is(LIST_OFFSETS)) this.reads.listedOffsets(observed, link, nowMs);
     else if (observed.is(INIT_PRODUCER_ID)) this.writes.initialized(observed, link, nowMs);
 
     const isMismatch = observed.is(SASL_HANDSHAKE) && observed.context.session.sasl === null;
@@ -148,6 +155,14 @@ export class Collectors {
     if (isMismatch) return;
     const wasFenced = this.writes.failed(summary, link, nowMs);
     if (!wasFenced) this.failures.completed(observed, link.client.sender, nowMs);
+  }
+
+  #followRuns(observed: ObservedRequest, summary: RequestSummary, link: Link, nowMs: number): void {
+    const { groupId, error } = summary;
+    if (groupId === null || error !== null) return;
+    if (observed.is(OFFSET_COMMIT) || observed.is(TXN_OFFSET_COMMIT)) this.runs.committed(groupId, summary);
+    const member = observed.is(OFFSET_FETCH) ? this.members.memberOf(groupId, link) : undefined;
+    if (member !== undefined) this.runs.lookedUp(groupId, summary, member, member.group.changedMs, nowMs);
   }
 
   /** A SASL listener closes the connection of a client that skips the handshake, without dispatching its request. */
@@ -188,6 +203,7 @@ export class Collectors {
 
   reset(): void {
     for (const each of [this.clients, this.members, this.lookups, this.reads, this.writes, this.samples]) each.reset();
+    this.runs.reset();
     this.failures.reset();
     this.incidents.clear();
     // Clients that stay connected across the reset have already reached the advertised address.

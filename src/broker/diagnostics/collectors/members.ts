@@ -113,6 +113,14 @@ export class MemberCollector {
     return this.#starts.peek(startKey(groupId, partition));
   }
 
+  /** The member that a connection belongs to. Some clients look up offsets on another connection than they join on. */
+  memberOf(groupId: string, link: Link): Member | undefined {
+    const own = this.#ofLink.get(link)?.get(groupId);
+    if (own !== undefined) return own.end === null ? own : undefined;
+    const members = this.group(groupId)?.members.values();
+    return members?.find(({ client, end }) => end === null && isSameClient(client, link.client.sender));
+  }
+
   /** Call this when a request that names a group arrives. */
   received(groupId: string, link: Link, nowMs: number): void {
     const member = this.#ofLink.get(link)?.get(groupId);
@@ -279,9 +287,13 @@ export class MemberCollector {
       // kafkajs recovers from OFFSET_OUT_OF_RANGE by committing a negative offset and looking it up again.
       if (earlier?.member === member && earlier.offset >= 0 && offset < 0) continue;
 
+      // A group that crashes goes on from its last commit. Any other offset is somebody else's doing.
+      const isReset = earlier !== undefined && Math.max(-1, earlier.committed) !== Math.max(-1, offset);
+      const resetMs = isReset ? atMs : (earlier?.resetMs ?? Number.NEGATIVE_INFINITY);
+
       let rejoins = 0;
       let restarts = 0;
-      if (earlier?.offset === offset) {
+      if (earlier?.offset === offset && !isReset) {
         const { end } = earlier.member;
         // An application that never commits and shuts down cleanly may intend to read everything again.
         const isRestart = end === 'disconnected' || (end === 'left' && offset >= 0);
@@ -292,7 +304,7 @@ export class MemberCollector {
 
       // Clients also look up committed offsets while they consume, which is no sign of progress.
       if (earlier?.member !== member) member.progressMs = atMs;
-      this.#starts.set(key, { member, offset, atMs, rejoins, restarts, committed: offset });
+      this.#starts.set(key, { member, offset, atMs, rejoins, restarts, resetMs, committed: offset });
     }
   }
 
@@ -304,6 +316,8 @@ export class MemberCollector {
       if (start === undefined || partition.offset === null) continue;
       advance += Math.abs(partition.offset - start.committed);
       member.hasCommitted ||= partition.offset > Math.max(start.committed, 0);
+      // Some tools join a group in order to rewind it.
+      if (partition.offset >= 0 && partition.offset < start.committed) start.resetMs = nowMs;
       start.committed = partition.offset;
     }
     if (advance > 0) member.progressMs = nowMs;

@@ -1,4 +1,4 @@
-import { IsolationLevel, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
+import { EARLIEST_TIMESTAMP, IsolationLevel, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { ErrorCode } from '../../../../protocol/errors.ts';
 import { batches } from '../../../../protocol/records/batch.ts';
 import type { FETCH } from '../../../../protocol/schema/01-fetch.ts';
@@ -8,7 +8,7 @@ import type { MessagePart } from '../../../../protocol/wire/message-part.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ExchangeOf } from '../../dispatch/observation.ts';
 import type { TopicImage } from '../../metadata/image/image.ts';
-import { type FetchHistory, RECENT_MS, type TopicReader } from '../evidence.ts';
+import { type FetchHistory, type OffsetReset, RECENT_MS, type TopicReader } from '../evidence.ts';
 import { type DiagnosticsPorts, topicOf } from '../ports.ts';
 import type { Link } from './clients.ts';
 import { recent } from './recent.ts';
@@ -22,6 +22,7 @@ const CLOSED_MS = 10 * 60_000;
 /** Entries of `FetchHistory.offers` are merged within this interval, so that a full list covers the longest wait of any detector. */
 const OFFER_SPACING_MS = 15_000;
 const MAX_OFFERS = 8;
+const MAX_LATER_RESETS = 3;
 
 /** The reads of one connection, keyed by topic ID and partition. */
 type Reads = Map<string, Map<number, FetchHistory>>;
@@ -34,8 +35,8 @@ export class ReadCollector {
   readonly #closed = new Set<Reads>();
   #count = 0;
   #counts = new WeakMap<FetchHistory['client'], number>();
-  /** The latest offset that each client was last given, by client and partition. */
-  readonly #latest = recent<string, number>(5000);
+  /** The last two offsets that each client was given for the earliest or the latest, by client and partition. */
+  readonly #listed = recent<string, readonly OffsetReset[]>(MAX_READS);
 
   constructor(ports: Pick<DiagnosticsPorts, 'image' | 'replicas'>) {
     this.#ports = ports;
@@ -58,6 +59,9 @@ export class ReadCollector {
       for (const { partition, fetchOffset } of wanted.partitions) {
         const read = reads?.get(partition) ?? this.#begin(link, topic, partition, fetchOffset, nowMs);
         if (read === undefined) continue;
+        if (fetchOffset !== read.offset && hasJumped(read, fetchOffset)) {
+          this.#jumped(read, link, topic, partition, fetchOffset, nowMs);
+        }
         read.offset = fetchOffset;
         if (fetchOffset > read.furthestOffset) read.furthestOffset = fetchOffset;
         read.isReadCommitted = isReadCommitted;
@@ -99,12 +103,13 @@ export class ReadCollector {
     while (this.#count >= MAX_READS && this.#closed.size > 0) this.#dropOldest();
     if (log === undefined || this.#count >= MAX_READS) return undefined;
 
-    const isAtLatest = this.#latest.get(latestKey(link, topic, partition)) === offset;
+    const listed = this.#listedAs(link, topic, partition, offset);
+    const reset = listed ?? (offset === log.logStartOffset ? { offset, isLatest: false, atMs: nowMs } : undefined);
     const read: FetchHistory = {
       client: client.sender,
       firstOffset: offset,
       firstMs: nowMs,
-      skipped: isAtLatest ? Math.max(0, offset - log.logStartOffset) : 0,
+      skipped: listed?.isLatest ? Math.max(0, offset - log.logStartOffset) : 0,
       offset,
       furthestOffset: offset,
       isReadCommitted: false,
@@ -114,6 +119,7 @@ export class ReadCollector {
       offers: [],
       rewind: null,
       outOfRange: null,
+      resets: reset === undefined ? [] : [reset],
       compressed: null,
       closedMs: null,
     };
@@ -126,6 +132,18 @@ export class ReadCollector {
     return read;
   }
 
+  #listedAs(link: Link, topic: TopicImage, partition: number, offset: number): OffsetReset | undefined {
+    return this.#listed.get(listedKey(link, topic, partition))?.findLast((each) => each.offset === offset);
+  }
+
+  #jumped(read: FetchHistory, link: Link, topic: TopicImage, partition: number, offset: number, nowMs: number): void {
+    const listed = this.#listedAs(link, topic, partition, offset);
+    const reset = isRefused(read) ? { offset, isLatest: listed?.isLatest ?? false, atMs: nowMs } : listed;
+    if (reset === undefined) return;
+    const all = [...read.resets, reset];
+    read.resets = all.length > 1 + MAX_LATER_RESETS ? all.toSpliced(1, 1) : all;
+  }
+
   #outOfRange(read: FetchHistory, topic: TopicImage, partition: number, atMs: number): void {
     const logStartOffset = this.#ports.replicas.find(topic.name, partition)?.log.logStartOffset ?? 0;
     if (read.offset >= logStartOffset) return;
@@ -135,7 +153,7 @@ export class ReadCollector {
     read.outOfRange = { offset: read.offset, logStartOffset, wasReading, atMs };
   }
 
-  listedOffsets({ request, response }: ExchangeOf<typeof LIST_OFFSETS>, link: Link): void {
+  listedOffsets({ request, response }: ExchangeOf<typeof LIST_OFFSETS>, link: Link, atMs: number): void {
     for (const [at, { name, partitions = [] }] of (response?.topics ?? []).entries()) {
       const topic = topicOf(this.#ports.image(), name);
       const wanted = request.topics[at];
@@ -146,7 +164,9 @@ export class ReadCollector {
         if (asked === undefined || asked.partitionIndex !== partitionIndex) continue;
 
         const isLatest = Number(asked.timestamp) === LATEST_TIMESTAMP;
-        if (isLatest && offset > 0) this.#latest.set(latestKey(link, topic, partitionIndex), offset);
+        if (offset < 0 || (!isLatest && Number(asked.timestamp) !== EARLIEST_TIMESTAMP)) continue;
+        const key = listedKey(link, topic, partitionIndex);
+        this.#listed.set(key, [...(this.#listed.get(key)?.slice(-1) ?? []), { offset, isLatest, atMs }]);
       }
     }
   }
@@ -205,10 +225,21 @@ export class ReadCollector {
   reset(): void {
     this.#open.clear();
     this.#closed.clear();
-    this.#latest.clear();
+    this.#listed.clear();
     this.#count = 0;
     this.#counts = new WeakMap();
   }
+}
+
+/** Whether a fetch cannot be the continuation of the previous one, which may have returned anything up to the end. */
+function hasJumped(read: FetchHistory, offset: number): boolean {
+  const mayHaveReachedIt = read.deliveredOffset === read.offset && offset <= read.offers.at(-1)!.endOffset;
+  return offset < read.offset || !mayHaveReachedIt || isRefused(read);
+}
+
+/** Whether the previous fetch was below the log start offset. */
+function isRefused({ outOfRange, offset }: FetchHistory): boolean {
+  return outOfRange?.offset === offset;
 }
 
 function delivered(read: FetchHistory, endOffset: number, atMs: number): void {
@@ -256,7 +287,7 @@ function firstCompressed(records: Buffer | readonly MessagePart[]): FetchHistory
 }
 
 /** Keyed by client rather than connection, because kafkajs fetches on a connection of its own. */
-function latestKey({ client }: Link, { id: topicId }: TopicImage, partition: number): string {
+function listedKey({ client }: Link, { id: topicId }: TopicImage, partition: number): string {
   return `${client.key}${partitionKey({ topicId, partition })}`;
 }
 

@@ -7,7 +7,14 @@ import type { ApplicationFinding } from '../../../../protocol/samsa/diagnostics.
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { suggest } from '../../../common/text/advice.ts';
 import { shellCommand, someOf } from '../../../common/text/wording.ts';
-import type { Evidence, FetchHistory, GroupPartition, GroupView, Incident } from '../evidence.ts';
+import {
+  type Evidence,
+  type FetchHistory,
+  type GroupPartition,
+  type GroupView,
+  type Incident,
+  RECENT_MS,
+} from '../evidence.ts';
 import { isSameClient, type Sender } from '../libraries.ts';
 
 /** The first uncommitted offset of a consumer that is no longer running. */
@@ -36,6 +43,9 @@ export const SKEW_MS = 1000;
  * wait.
  */
 export const UNCOMMITTED_MS = 12_000;
+
+/** Skipped records do not come back by themselves, so they are reported for longer than other events. */
+export const LOSS_MS = 10 * RECENT_MS;
 
 export function found(
   client: Sender | undefined,
@@ -117,6 +127,13 @@ export function showRecord(
   offset: number,
 ): SuggestedCommand {
   return suggest(description, shellCommand`samsa consume ${topic} -p ${partition} -o ${offset} -c 1`);
+}
+
+export function rewindTo(groupId: string, { topic, partition }: TopicPartition, offset: number): SuggestedCommand {
+  return suggest(
+    'To read them, stop the group and rewind it',
+    shellCommand`samsa group reset ${groupId} --topic ${`${topic}:${partition}`} --to ${offset}`,
+  );
 }
 
 /** The fix for a record that may be a poison pill. Clients fetch ahead, so the user has to confirm that it is. */

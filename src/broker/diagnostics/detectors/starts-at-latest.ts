@@ -1,14 +1,65 @@
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { suggest } from '../../../common/text/advice.ts';
 import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
 import { isSameClient, nameOf, type Sender, termsOf } from '../libraries.ts';
-import { type Detection, type Detector, found, ownerReads, SKEW_MS, withMemberReads } from './detector.ts';
+import { startOf } from '../resumptions.ts';
+import {
+  type Detection,
+  type Detector,
+  found,
+  LOSS_MS,
+  ownerReads,
+  rewindTo,
+  SKEW_MS,
+  withMemberReads,
+} from './detector.ts';
 
-/** A consumer has started at the end of a topic that had records, and has received nothing since. */
+/** A consumer has started at the end of a topic that had records, and has received nothing since, or has restarted there. */
 export const startsAtLatest: Detector = (evidence) => [
-  ...evidence.groups.flatMap((group) => ofGroup(group, evidence)),
+  ...evidence.groups.flatMap((group) => {
+    const restarts = group.partitions.flatMap((partition) => ofRestart(group, partition, evidence) ?? []);
+    const first = ofGroup(group, evidence).filter(({ topic }) => restarts.every((each) => each.topic !== topic));
+    return [...restarts, ...first];
+  }),
   ...evidence.tailing.flatMap((reader) => withoutGroup(reader, evidence)),
 ];
+
+/** A run has ended before the group's first commit, and the next one has started at a later end of the partition. */
+function ofRestart(group: GroupView, partition: GroupPartition, { nowMs, isFinal }: Evidence): Detection | undefined {
+  const { freshStarts, log, committed } = partition;
+  if (group.isManaged || freshStarts === undefined || log === undefined) return undefined;
+  const runs = freshStarts.runs.filter((run) => startOf(run, log) !== null);
+  const first = runs[0];
+  const last = runs.at(-1);
+  if (first?.start == null || !last?.start?.isLatest || nowMs - last.start.atMs >= LOSS_MS) return undefined;
+
+  const from = first.start.offset;
+  const to = last.start.offset;
+  const isRewound = Math.min(committed ?? to, freshStarts.lowestCommit ?? to) < to;
+  if (to - from <= Number(log.isTransactional) || isRewound) return undefined;
+
+  // An application that never commits may want only the records that arrive while it runs.
+  const isCommitting = group.partitions.some((each) => each.committed !== null);
+  const status = isCommitting || isFinal ? 'warning' : 'note';
+  const { groupId } = group;
+  const { client } = last.member;
+  const wereFetched = log.reads.some(
+    (read) =>
+      isSameClient(read.client, first.member.client) &&
+      read.offers.some(({ endOffset, atMs }) => endOffset > from && atMs < last.atMs),
+  );
+  const upTo = wereFetched || log.isTransactional ? 'up to ' : '';
+  const text =
+    `${nameOf(client)} has skipped ${upTo}${count(to - from, 'record')} of ${partitionName(log)} (offsets ${from} to ${to - 1}), ` +
+    `because its group ${groupId} had not committed yet, and started at the latest again.` +
+    (wereFetched ? ' An earlier run had fetched records from there, and may not have handled them.' : '');
+  const advice = `So that a restart before the first commit skips nothing, ${termsOf(client).earliest}.`;
+  const firstLeft = Math.max(from, log.logStartOffset);
+  const commands = firstLeft < to ? [rewindTo(groupId, log, firstLeft)] : [];
+  const subject = { groupId, topic: log.topic, partition: log.partition };
+  return found(client, { code: 'starts-at-latest', status, ...subject, text, advice, commands });
+}
 
 function ofGroup(group: GroupView, { isFinal }: Evidence): Detection[] {
   const { groupId } = group;

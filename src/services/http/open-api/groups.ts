@@ -1,4 +1,5 @@
 import { REBALANCE_CAUSES } from '../../../../protocol/samsa/rebalances.ts';
+import { suggestedCommands } from './diagnostics.ts';
 import { confirmation, withPlan } from './plans.ts';
 import { queueSummary } from './queues.ts';
 import { closedObject, listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
@@ -19,6 +20,12 @@ const progress = {
   lag: { ...knownCount, description: 'The number of unconsumed offsets, null if unknown for any partition' },
   timeLagMs: { ...knownCount, description: 'The age of the oldest unconsumed message, null if unknown' },
   ...rates,
+} as const;
+
+const outlook = {
+  type: ['string', 'null'],
+  description: 'Where the lag is heading, null if unknown. A group has the outlook of its worst partition',
+  examples: ['caught up', 'keeping up', 'catches up in 4 minutes', 'falling behind'],
 } as const;
 
 const summary = {
@@ -69,7 +76,7 @@ const queue = {
 } as const;
 const members = { ...knownCount, description: 'The number of members, null if unknown' } as const;
 const listedGroup = {
-  ...objectOf({ ...summary, members, ...progress }, { queue }),
+  ...objectOf({ ...summary, members, ...progress, outlook }, { queue }),
   additionalProperties: false,
 } as const;
 
@@ -83,10 +90,11 @@ const position = objectOf(
     lag: {
       ...knownCount,
       description:
-        'The consumer lag, counted from the start of the partition if no offset is committed. Null if unknown',
+        'The consumer lag. Without a committed offset, it is counted from where the group has started. Null if unknown',
     },
     member: { type: ['string', 'null'], description: 'The member that reads the partition' },
     ...rates,
+    outlook,
   },
   {
     timeLagMs: { ...knownCount, description: `${progress.timeLagMs.description}. Returned only if \`timeLag\` is set` },
@@ -113,6 +121,13 @@ const rebalances = {
 const details = {
   ...summary,
   ...progress,
+  outlook,
+  worstPartition: {
+    type: ['string', 'null'],
+    description:
+      'If the outlook is bad and the group reads several partitions, the worst one with its client and rates',
+    examples: ['orders-3 receives 10/s, and shipper-2 handles 4/s'],
+  },
   epoch: { ...knownCount, description: 'Incremented when the group needs a new assignment. Null in classic groups' },
   assignor: { type: 'string', description: 'The name of the partition assignor. Empty if the group has none' },
   coordinator: { type: 'integer', description: 'The ID of the broker that coordinates the group' },
@@ -140,8 +155,12 @@ const details = {
       description: 'Details that apply only to streams groups. Null for other group types',
     },
   }),
-  offsets: { type: 'array', items: position },
   rebalances,
+  offsets: { type: 'array', items: position, description: 'The partitions that the group reads' },
+  leftOver: {
+    ...listOf({ topic: topicName, offsets: listOf({ partition, offset: knownOffset }), commands: suggestedCommands }),
+    description: 'The topics that the group no longer reads, although it has offsets there',
+  },
 } as const;
 
 const history = {

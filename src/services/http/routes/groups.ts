@@ -9,7 +9,7 @@ import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
 import { listGroupsForDisplay } from '../../../client/groups/groups.ts';
 import { hotKeyOf } from '../../../client/groups/hot-key.ts';
-import { LAG_ONLY, type Progress } from '../../../client/groups/outlook.ts';
+import { describeWorst, LAG_ONLY, outlookOf, type Progress } from '../../../client/groups/outlook.ts';
 import { progressOf } from '../../../client/groups/progress.ts';
 import { rebalancesOf } from '../../../client/samsa/rebalances.ts';
 import { declaredQueues } from '../../../client/share/queue-settings.ts';
@@ -29,6 +29,7 @@ import {
   offsetReset,
 } from '../open-api/groups.ts';
 import { type Request, route } from '../route.ts';
+import { runnableFindings } from './admin/runnable-findings.ts';
 
 /** A queue whose partition has no leader must not delay the whole list. */
 const QUEUE_COUNTS_TIMEOUT_MS = 3000;
@@ -85,6 +86,7 @@ function listGroupsRoute(app: FastifyInstance, context: HttpContext): void {
         state,
         members,
         ...figuresOf(progress),
+        outlook: outlookOf(progress),
         queue: queues.get(group),
       }));
       return { groups: listed.sort((a, b) => (a.group < b.group ? -1 : 1)) };
@@ -114,14 +116,17 @@ function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
           coordinator,
           members: [],
           ...figuresOf({ lag: null, ...LAG_ONLY }),
+          outlook: null,
+          worstPartition: null,
           offsets: [],
           rebalances: null,
+          leftOver: [],
         };
       }
 
       const { type, state, epoch, assignor, coordinator, members } = found;
       const { timeLag, history: withHistory } = request.query;
-      const { partitions, history, ...total } = await progressOf(cluster, found, withHistory);
+      const { partitions, leftOver, history, ...total } = await progressOf(cluster, found, withHistory);
 
       return {
         group,
@@ -132,18 +137,23 @@ function describeGroupRoute(app: FastifyInstance, context: HttpContext): void {
         coordinator,
         members: members.map(({ memberId: member, ...rest }) => ({ member, ...rest })),
         ...figuresOf(total),
-        offsets: partitions.map(({ topic, partition, offset, end: latest, lag, member, ageMs, ...rates }) => ({
-          topic,
-          partition,
-          offset,
-          latest,
-          lag,
-          member: member?.memberId ?? null,
-          ...rates,
-          ...(timeLag && { timeLagMs: ageMs }),
+        outlook: outlookOf(total),
+        worstPartition: describeWorst(partitions),
+        offsets: partitions.map((each) => ({
+          topic: each.topic,
+          partition: each.partition,
+          offset: each.offset,
+          latest: each.end,
+          lag: each.lag,
+          member: each.member?.memberId ?? null,
+          inPerSecond: each.inPerSecond,
+          outPerSecond: each.outPerSecond,
+          outlook: outlookOf(each),
+          ...(timeLag && { timeLagMs: each.ageMs }),
         })),
         rebalances: await rebalancesOf(cluster, group),
         ...(request.query.hotKey && { hotKey: type === 'share' ? null : await hotKeyOf(cluster, partitions) }),
+        leftOver: await runnableFindings(cluster, leftOver),
         ...(withHistory && { history: history.map((sample) => ({ timeMs: sample.timeMs, ...figuresOf(sample) })) }),
       };
     },

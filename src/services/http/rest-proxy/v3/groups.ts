@@ -4,6 +4,7 @@ import { KafkaError } from '../../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { Member } from '../../../../client/groups/descriptions.ts';
 import { findGroup, type Group, type Lag, lagsOf, listGroupsForDisplay } from '../../../../client/groups/groups.ts';
+import { progressOf } from '../../../../client/groups/progress.ts';
 import { totalLag } from '../../../../client/groups/total-lag.ts';
 import { RestError } from '../rest-error.ts';
 import type { AddRoute, Resource, Scope } from './scope.ts';
@@ -85,7 +86,7 @@ export function groupRoutes(route: AddRoute): void {
  */
 function known({ end, lag, ...rest }: Lag): Lag & { readonly end: number; readonly lag: number } {
   if (end !== null && lag !== null) return { ...rest, end, lag };
-  const why = end === null ? 'it has no leader' : 'the share group has not read it yet';
+  const why = end === null ? 'it has no leader' : 'the position of the group is unknown';
   throw new KafkaError('LEADER_NOT_AVAILABLE', `the lag of ${partitionName(rest)} is unknown: ${why}`);
 }
 
@@ -94,7 +95,12 @@ function groupIn({ client, params }: Scope): Promise<Group> {
 }
 
 async function lagsIn(scope: Scope): Promise<Lag[]> {
-  return lagsOf(scope.client.cluster, await groupIn(scope));
+  const { cluster } = scope.client;
+  const group = await groupIn(scope);
+  if (group.type === 'share') return lagsOf(cluster, group);
+  // As in Kafka's tools, a partition is omitted if the group has no known position there.
+  const { partitions } = await progressOf(cluster, group);
+  return partitions.filter(({ offset, end, lag }) => offset !== null || end === null || lag !== null);
 }
 
 /**
