@@ -296,12 +296,13 @@ class Encoder {
     this.#varint(this.#enumNumber(plan, node) ?? mustBe(`one of ${plan.names.all.slice(0, 20).join(', ')}`));
   }
 
-  #enumNumber({ names, numbers, isNullValue }: EnumPlan, node: Node): number | undefined {
+  #enumNumber({ names, numbers, indexes, isNullValue, isClosed }: EnumPlan, node: Node): number | undefined {
     const given = this.#json.kind(node);
     if (given === Kind.NULL) return isNullValue ? 0 : undefined;
     if (given === Kind.STRING) return numbers[names.indexOf(this.#json, node, 0)];
     const number = this.#json.integer(node, 32);
-    return number === undefined ? undefined : Number(number);
+    if (number === undefined || (isClosed && !indexes.has(Number(number)))) return undefined;
+    return Number(number);
   }
 
   #float(kind: FloatKind, node: Node): void {

@@ -23,6 +23,8 @@ export interface EnumPlan {
   /** The index of the name that is shown for a number. */
   readonly indexes: ReadonlyMap<number, number>;
   readonly isNullValue: boolean;
+  /** Whether runtimes read an undeclared number as if the field were absent, as they do in proto2. */
+  readonly isClosed: boolean;
 }
 
 export interface FieldPlan {
@@ -152,7 +154,12 @@ function fieldPlan(member: Member, index: number, types: Declaration['all']): Fi
 
 /** Returns a feature of an edition (https://protobuf.dev/editions/features/), if the field or its file sets it. */
 function featureOf({ field, file }: Member, feature: string): unknown {
-  const options = [...(file.options ?? []), ...(field.options ?? [])];
+  return featureIn([file, field], feature);
+}
+
+/** @param scopes from the outermost to the innermost */
+function featureIn(scopes: readonly Pick<FieldDescriptor, 'options'>[], feature: string): unknown {
+  const options = scopes.flatMap((each) => each.options ?? []);
   const features = options.flatMap(({ name, value }) => (name === 'features' && Array.isArray(value) ? value : []));
   return features.findLast(({ name }) => name === feature)?.value;
 }
@@ -191,6 +198,7 @@ function enumPlan(type: Declaration): EnumPlan {
       // Of several names for a number, the first is shown.
       indexes: new Map(numbers.map((number, index) => [number, index] as const).reverse()),
       isNullValue: wellKnownName(type) === 'NullValue',
+      isClosed: type.file.syntax === 'proto2' || featureIn([type.file, type.enum!], 'enum_type') === 'CLOSED',
     };
   });
 }
