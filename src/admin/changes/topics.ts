@@ -5,7 +5,7 @@ import { DELETE_TOPICS } from '../../../protocol/schema/20-delete-topics.ts';
 import { comparePartitions, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { type OffsetSpec, resolveOffsets } from '../../client/consume/offset-spec.ts';
-import { listOffsetsOnce } from '../../client/consume/offsets.ts';
+import { type Isolation, listOffsetsOnce } from '../../client/consume/offsets.ts';
 import { throwIfFailed, throwIfTopicFailed, topicErrorOf } from '../../client/errors.ts';
 import { withRetriesDeleted } from '../../client/groups/groups.ts';
 import { selectedPartitions } from '../../client/groups/topic-selection.ts';
@@ -85,17 +85,23 @@ interface RecordDeletionRequest {
   readonly before?: OffsetSpec | undefined;
 }
 
-/** Messages that arrive after the preview are kept, unless there are too many partitions to pin. The plan then says so. */
+/**
+ * Messages that arrive after the preview are kept, unless there are too many partitions to pin. The plan then says so.
+ * Only an explicit offset goes beyond the last stable offset, because consumers would get half of an open transaction.
+ */
 export async function prepareRecordDeletion(cluster: Cluster, request: RecordDeletionRequest, pins: Pins) {
   const { topic, before } = request;
   const partitions = await selectedPartitions(cluster, [request]);
   const targetsOf = async (cluster: Cluster) => {
     // The broker refuses an offset beyond the end, which `resolveOffsets` would turn into the deletion of everything.
-    const kept = before && before.kind !== 'offset' ? await resolveOffsets(cluster, partitions, before) : undefined;
-    return partitions.map((each) => ({
-      ...each,
-      before: before?.kind === 'offset' ? before.offset : kept?.get(partitionName(each)),
-    }));
+    if (before?.kind === 'offset') return partitions.map((each) => ({ ...each, before: before.offset, isCut: false }));
+
+    const stable = await offsetsOf(cluster, partitions, LATEST_TIMESTAMP, LEADER_TIMEOUT_MS, 'read_committed');
+    const kept = before && (await resolveOffsets(cluster, partitions, before));
+    return partitions.map((each, at) => {
+      const wanted = kept?.get(partitionName(each)) ?? Number.POSITIVE_INFINITY;
+      return { ...each, before: Math.min(wanted, stable[at]!), isCut: stable[at]! < wanted };
+    });
   };
 
   let previewed: (TopicPartition & { before: number })[] | undefined;
@@ -105,12 +111,14 @@ export async function prepareRecordDeletion(cluster: Cluster, request: RecordDel
       await refuseCompacted(cluster, topic);
       const ranges = await rangesOf(cluster, partitions);
       let offsets = 0;
-      previewed = (await targetsOf(cluster)).map((each, at) => {
+      const remaining: string[] = [];
+      previewed = (await targetsOf(cluster)).map(({ isCut, ...each }, at) => {
         const { start, end } = ranges[at]!;
-        const wanted = each.before ?? end;
+        const wanted = each.before;
         if (before?.kind === 'offset') requireWithin(each, wanted, end);
         const target = before?.kind === 'offset' ? wanted : pinnedOffset(pins, each.partition, wanted, end);
         offsets += Math.max(0, target - start);
+        if (isCut && wanted < end) remaining.push(`${partitionName(each)} from offset ${wanted}`);
         return { ...each, before: target };
       });
 
@@ -123,6 +131,8 @@ export async function prepareRecordDeletion(cluster: Cluster, request: RecordDel
       const plan = newPlan({
         scope: { topicId, ends: isPinned ? ends : offsets === 0 },
         pins: isPinned ? offsetPins(ends) : undefined,
+        warnings:
+          remaining.length === 0 ? [] : [`A transaction is open, so these records remain: ${someOf(remaining)}.`],
         ...(offsets > 0 && {
           steps: [`${step} and the groups are kept`],
           losses: [`These messages (${count(offsets, 'offset')}${isPinned ? '' : ' so far'}) cannot be restored.`],
@@ -156,18 +166,27 @@ export async function currentTopic(cluster: Cluster, topic: string) {
   return { topicId: found.topicId, partitions: indexes.map((partition) => ({ topic, partition })) };
 }
 
-/** Each partition's start and end offset. Does not wait long for a leader, and names the partitions that have none. */
+/** Each partition's start and end offset. */
 export async function rangesOf(cluster: Cluster, partitions: readonly TopicPartition[], timeoutMs = LEADER_TIMEOUT_MS) {
-  const offsetsAt = (timestamp: number) =>
-    cluster.retrying(async () => {
-      const { found, failure } = await listOffsetsOnce(cluster, partitions, timestamp);
-      if (failure === undefined) return found;
-      if (!isTransientFailure(failure)) throw failure;
-      const missing = someOf(partitions.map(partitionName).filter((name) => !found.has(name)));
-      throw new KafkaError('LEADER_NOT_AVAILABLE', `no leader is available for ${missing}`, { cause: failure });
-    }, timeoutMs);
+  const starts = await offsetsOf(cluster, partitions, EARLIEST_TIMESTAMP, timeoutMs);
+  const ends = await offsetsOf(cluster, partitions, LATEST_TIMESTAMP, timeoutMs);
+  return starts.map((start, at) => ({ start, end: ends[at]! }));
+}
 
-  const starts = await offsetsAt(EARLIEST_TIMESTAMP);
-  const ends = await offsetsAt(LATEST_TIMESTAMP);
-  return partitions.map(partitionName).map((name) => ({ start: starts.get(name)!, end: ends.get(name)! }));
+/** Does not wait long for a leader, and names the partitions that have none. */
+function offsetsOf(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  timestamp: number,
+  timeoutMs: number,
+  isolation?: Isolation,
+): Promise<number[]> {
+  const names = partitions.map(partitionName);
+  return cluster.retrying(async () => {
+    const { found, failure } = await listOffsetsOnce(cluster, partitions, timestamp, isolation);
+    if (failure === undefined) return names.map((name) => found.get(name)!);
+    if (!isTransientFailure(failure)) throw failure;
+    const missing = someOf(names.filter((name) => !found.has(name)));
+    throw new KafkaError('LEADER_NOT_AVAILABLE', `no leader is available for ${missing}`, { cause: failure });
+  }, timeoutMs);
 }

@@ -11,7 +11,7 @@ import { someOf } from '../../../../common/text/wording.ts';
 import type { FromSchema } from '../../../records/json/from-schema.ts';
 import { changeRoute } from '../../change-route.ts';
 import type { HttpContext } from '../../context.ts';
-import { previewed } from '../../open-api/plans.ts';
+import { withPlan } from '../../open-api/plans.ts';
 import { failuresWith } from '../../open-api/schemas.ts';
 import { deletedMessages, deletionProblem, messageDeletion, topicGrowth, topicParams } from '../../open-api/topics.ts';
 import { ProblemError, problemOf } from '../../problem.ts';
@@ -51,11 +51,15 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
     summary: 'Empty a topic or a partition',
     description:
       'The topic, its configs and the committed offsets are kept. Offsets are not reset for new messages. ' +
+      'Without `before`, the deletion stops at the first record of an open transaction. ' +
       'Unless all partitions succeed, the response is an error. If the deletion was attempted, its `partitions` has the outcome of each one.',
     params: topicParams,
     querystring: messageDeletion,
     response: {
-      200: { description: 'The new log start offsets, or the plan', anyOf: [deletedMessages, previewed] },
+      200: {
+        description: 'The new log start offsets. A preview has none, and has the plan',
+        ...withPlan(deletedMessages.properties),
+      },
       ...failuresWith(deletionProblem),
     },
     prepare(cluster, { params: { name: topic }, query: { partition, before, beforeTime } }, pins) {
@@ -67,7 +71,7 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
       const request = { topic, partitions, before: firstKept(before, beforeTime, context.clock.now()) };
       return prepareRecordDeletion(cluster, request, pins);
     },
-    previewed: () => ({}),
+    previewed: () => ({ partitions: [] }),
     applied: (result) => deletionResponse(result.partitions),
   });
 }
