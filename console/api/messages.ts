@@ -1,6 +1,11 @@
 import { isOriginHeader, type Origin, originsOf } from '../../src/client/produce/dead-letter-origin.ts';
 import type { consumeQuery, page } from '../../src/services/http/open-api/consume.ts';
-import type { producePreview, record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
+import type {
+  producedOrPreview,
+  record,
+  schemaChoice,
+  writtenOffsets,
+} from '../../src/services/http/open-api/schemas.ts';
 import type { FromSchema } from '../../src/services/records/json/from-schema.ts';
 import { fromBase64 } from '../format/hex.ts';
 import { splitList } from '../format/json-lines.ts';
@@ -154,7 +159,7 @@ export async function produce(topic: string, message: NewMessage, partitioner?: 
 
 /** Asks which schemas and which partition `produce` would use. */
 export function previewProduce(topic: string, message: NewMessage, partitioner?: Partitioner) {
-  return post<FromSchema<typeof producePreview>>('produce', { topic, partitioner, ...message, preview: true });
+  return post<FromSchema<typeof producedOrPreview>>('produce', { topic, partitioner, ...message, preview: true });
 }
 
 /** The default partitioners of the two most common client families, as options of a select. */

@@ -336,6 +336,19 @@ describe('the server', () => {
     expect(page).not.toMatch(/src=|<script|https?:\/\/(?!localhost)/);
   });
 
+  test('each response of a route with a preview is one object with required properties', async () => {
+    const { call } = await startHttp();
+    const { paths } = (await call('GET', '/openapi.json')).body;
+    const withPreview = Object.values<object>(paths)
+      .flatMap((methods) => Object.values(methods))
+      .filter(({ parameters, requestBody }) => /"preview"/.test(JSON.stringify([parameters, requestBody])));
+
+    expect(withPreview.map((each) => each.operationId)).toEqual(expect.arrayContaining(['produce', 'deleteMessages']));
+    for (const { operationId, responses } of withPreview) {
+      expect(responses[200].content['application/json'].schema.required?.length, operationId).toBeGreaterThan(0);
+    }
+  });
+
   test('the curl commands at /docs have the method and the example body of their operation', async () => {
     const { url } = await startHttp();
     const page = (await (await fetch(`${url}/docs`)).text()).replaceAll('&#39;', "'").replaceAll('&quot;', '"');

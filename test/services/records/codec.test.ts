@@ -246,7 +246,7 @@ test('a preview has the schemas and the partition that a record then gets, and w
   await broker.createTopic('t', { numPartitions: 7 });
   const request = { topic: 't', ...asLine({ key: TEA, value: TEA }), ...AUTOMATIC };
   const preview = async (changes = {}) => (await ask('POST /produce', { ...request, ...changes, preview: true })).body;
-  expect(await preview({ key: null })).toEqual({});
+  expect(await preview({ key: null })).toEqual({ offsets: [] });
 
   await use('t-key', layoutOf('avro-id'));
   await use('t-value', layoutOf('protobuf-plain'));

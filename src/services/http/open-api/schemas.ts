@@ -137,11 +137,11 @@ const usedSchema = {
   required: ['id', 'type', 'subject', 'version'],
 } as const;
 
-export const producePreview = closedObject([], {
+const previewProperties = {
   keySchema: usedSchema,
   valueSchema: usedSchema,
   partition: { ...partition, description: 'Absent if any partition may be chosen, or the key does not fit its schema' },
-});
+} as const;
 
 export const scheduleId = {
   type: 'string',
@@ -173,6 +173,9 @@ export const written = {
 } as const;
 
 export const writtenOffsets = objectOf({ offsets: { type: 'array', items: written } });
+
+/** A preview has no offsets, and only a preview has the other properties. */
+export const producedOrPreview = objectOf(writtenOffsets.properties, previewProperties);
 
 export const problemSchema = {
   ...objectOf({

@@ -14,7 +14,7 @@ import {
   documented,
   failuresWith,
   objectOf,
-  producePreview,
+  producedOrPreview,
   produceProblem,
   record,
   requestBody,
@@ -45,7 +45,10 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       body: bodySchema(context.config.httpProduceMaxRecords),
       headers: idempotencyHeaders,
       response: {
-        200: { description: 'All records were written, or this is a preview', anyOf: [writtenOffsets, producePreview] },
+        200: {
+          description: 'All records were written, or this is a preview, whose `offsets` is empty',
+          ...producedOrPreview,
+        },
         207: { description: 'Some records were written', ...writtenOffsets },
         ...failuresWith(produceProblem),
       },
@@ -55,7 +58,7 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       const { topic, partitioner, ordered } = body;
       const { 'idempotency-key': key } = request.headers;
       if ((body.records?.length ?? 0) > MANY_RECORDS) context.checkMayWrite(request, topic);
-      if (body.preview === true) return preview(request, context);
+      if (body.preview === true) return { offsets: [], ...(await preview(request, context)) };
 
       const encode = async (choices: SchemaChoices) =>
         encoded(await messagesOf(body, context), { ...choices, topic }, request, context);
