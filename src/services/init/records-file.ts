@@ -1,6 +1,7 @@
 /** Loads a topic's `recordsFile`: the output of `samsa consume --json` or `kcat -J`, or CSV (ADR 0260). */
 import { resolve } from 'node:path';
 import { isScheduleHeader } from '../../../protocol/samsa/scheduling.ts';
+import { extensionOf } from '../../common/platform/file-extension.ts';
 import { readUtf8Chunks } from '../../common/platform/files/read-text-file.ts';
 import { keyFromField } from '../records/files/key-field.ts';
 import { MAX_LINE_BYTES, type NumberedLines, splitLines, TOO_LONG } from '../records/files/lines.ts';
@@ -10,7 +11,7 @@ import { toMessage } from '../records/messages/messages.ts';
 import { type MessagePart, mayBeInteger, PARTS, schemaMark } from '../schema-registry/wire.ts';
 import type { InitRecord, InitTopic } from './init-state.ts';
 
-const CSV_EXTENSION = /\.[ct]sv$/i;
+const CSV_EXTENSIONS = ['.csv', '.tsv'];
 /** A new registry counts from 1, so it will hardly give a higher ID to another schema. */
 const MAX_REISSUED_ID = 1000;
 
@@ -18,7 +19,7 @@ const MAX_REISSUED_ID = 1000;
 export function withFileDefaults({ recordsFile, ...topic }: InitTopic): InitTopic {
   if (recordsFile === undefined) return topic;
   return {
-    ...(CSV_EXTENSION.test(recordsFile) && { csv: {} }),
+    ...(CSV_EXTENSIONS.includes(extensionOf(recordsFile)) && { csv: {} }),
     ...topic,
     // Retention goes by the records' timestamps, so old ones can be kept only if it is turned off.
     configs: { 'retention.ms': -1, ...topic.configs },

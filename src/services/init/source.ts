@@ -26,9 +26,11 @@ export function objectSource(content: unknown): Source {
 
 /** Reads a YAML or JSON file. JSON needs no separate parser, because it is a subset of YAML. */
 export async function fileSource(file: string): Promise<Source> {
-  const text = await readTextFile(file).catch((cause: Error) => {
+  const saved = await readTextFile(file).catch((cause: Error) => {
     throw new InitError(`cannot read the init file ${file}: ${cause.message}`, { cause });
   });
+  // YAML allows a lone CR as a line break, but the parser does not.
+  const text = saved.replace(/\r(?!\n)/g, '\n');
 
   const { isMap, isNode, isPair, isScalar, LineCounter, parseDocument, visit } = await import('yaml');
   const lineCounter = new LineCounter();
@@ -45,6 +47,15 @@ export async function fileSource(file: string): Promise<Source> {
     throw new InitError(`${at(problem.pos[0])}: an init file must be a single YAML document. ${fix}`);
   }
   if (problem !== undefined) throw new InitError(`${at(problem.pos[0])}: ${withoutSource(problem.message)}`);
+
+  if (
+    text.trim() !== '' &&
+    (document.contents === null || (isScalar(document.contents) && document.contents.value === null))
+  ) {
+    throw new InitError(
+      `${at()}: the file declares nothing. Add a key such as topics, or write {} if that is intended`,
+    );
+  }
 
   visit(document, {
     Scalar(role, scalar, ancestors) {

@@ -2,7 +2,8 @@
  * Reads a schema from a user's files: a `.proto` file with its imports, a descriptor set, or an `.avsc` file. They are
  * the operator's own, so they are parsed outside the sandbox.
  */
-import { basename, dirname, extname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
+import { extensionOf } from '../../common/platform/file-extension.ts';
 import { isFile, readBinaryFile, readTextFile, readTextFiles } from '../../common/platform/files/read-text-file.ts';
 import { invalidSchema, invalidValue, messageOf } from './errors.ts';
 import { parseAvro } from './formats/avro/avro.ts';
@@ -38,7 +39,7 @@ interface FileOptions extends PlainUse {
 
 /** Whether a name on the command line is meant as a file, and not as a subject. */
 export async function isSchemaFile(name: string): Promise<boolean> {
-  return EXTENSIONS.includes(extensionOf(name)) || (extname(name) !== '' && (await isFile(name)));
+  return EXTENSIONS.includes(extensionOf(name)) || (extensionOf(name) !== '' && (await isFile(name)));
 }
 
 /** Rejects if a file cannot be read or is invalid, or if the message type is unknown or ambiguous. */
@@ -53,16 +54,12 @@ export async function readSchemaFiles(path: string, options: FileOptions): Promi
   return { files, source, message: new PlainLayout(schema, options).message, framing: options.framing };
 }
 
-function extensionOf(path: string): string {
-  return extname(path).toLowerCase();
-}
-
 /** An Avro file does not say where its types come from, so they are searched for, and copied into it. */
 async function avroFiles(path: string, { message, importPaths = [] }: FileOptions) {
   if (message !== undefined) throw invalidValue(`${path} is an Avro schema, which has no message types`);
   const given = await readTextFile(path);
-  const searches = importPaths.map((directory) => readTextFiles(directory, '**/*.avsc'));
-  const found = await Promise.all([...searches, readTextFiles(dirname(path), '*.avsc')]);
+  const searches = importPaths.map((directory) => readTextFiles(directory, '**/*', '.avsc'));
+  const found = await Promise.all([...searches, readTextFiles(dirname(path), '*', '.avsc')]);
   const neighbours = found.map((files) => files.filter((each) => resolve(each.path) !== resolve(path)));
 
   const text = inFile(path, () => withNeighbours(given, neighbours));

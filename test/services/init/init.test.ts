@@ -388,6 +388,9 @@ describe('errors report their location in the declared state', () => {
     ['{"topics": [\n{"name": "a", "partitions": 0}]}', ':2:15: topics[0].partitions must be >= 1, not 0'],
     ['topics:\n  - name: a\n  - name: a', ':3:5: topics[1]: a is declared twice'],
     ['---\ntopics: []\n---\nusers: []', ':3:1: an init file must be a single YAML document. Remove this "---"'],
+    ['# Topics\rtopics:\r  - name: a\r  - name: a\r', ':4:5: topics[1]: a is declared twice'],
+    ['# topics: [{name: a}]\n', ' declares nothing'],
+    ['---\n', ' declares nothing'],
     ['topics: []\ntopics: []', ':2:1: Map keys must be unique'],
     [
       'topics:\n  - name: a\n    configs:\n      retention.m: 1',
