@@ -253,7 +253,7 @@ const fetchers = [
   'client/share/backlog.ts',
   'client/share/pending-retries.ts',
   'client/share/share-consumer.ts',
-  'services/schema-registry/shared-framing.ts',
+  'services/schema-registry/newest-records.ts',
   // It keeps nothing of what it reads.
   'broker/peers/queues/retry-scheduler.ts',
   // Their callers charge what they keep (`services/http/messages/message-memory.ts`).

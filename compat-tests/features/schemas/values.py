@@ -372,16 +372,17 @@ def consume(topic, offset, query):
     return messages
 
 
-def check_framing(schema, subject, topic, offset, samples, decoded):
+def check_framing(schema, subject, topic, samples, decoded):
+    samsa("/topics", {"name": topic, "partitions": 1})
     names, framed, bare = zip(*[schema.plain(data) for data, _, _ in samples])
     samsa(f"/config/{topic}-value", {"plainSchema": {"subject": subject, "message": decoded[0]["valueSchema"].get("message", "")}}, "PUT")
     records = [{"value": each["value"]} for each in decoded]
     samsa("/produce", {"topic": topic, "records": records, "valueSchema": {"subject": subject, "framing": names[0]}})
     samsa("/produce", {"topic": topic, "records": [{"value": {"base64": b64(data)}} for data in bare]})
 
-    written = [base64.b64decode(each["value"]["base64"]) for each in consume(topic, offset, "format=base64")]
+    written = [base64.b64decode(each["value"]["base64"]) for each in consume(topic, 0, "format=base64")]
     assert written == list(framed), f"another framing was written for {schema.request}"
-    for start, stored, framing in [(offset, framed, names[0]), (offset + BATCH, bare, None)]:
+    for start, stored, framing in [(0, framed, names[0]), (BATCH, bare, None)]:
         for data, message, expected in zip(stored, consume(topic, start, "decode=true"), decoded):
             found = message["value"], message.get("valueSchema", {}).get("framing")
             is_ambiguous = framing == "length-prefix" and schema.is_message(data)
@@ -391,7 +392,6 @@ def check_framing(schema, subject, topic, offset, samples, decoded):
 def check(make):
     topic, offset = f"values-{make.__name__}-{seed}", 0
     samsa("/topics", {"name": topic, "partitions": 1})
-    samsa("/topics", {"name": f"{topic}-plain", "partitions": 1})
     for batch in range(count // BATCH):
         schema = make()
         schema_id = samsa(f"/subjects/{topic}-{batch}-value/versions", schema.request)["id"]
@@ -412,7 +412,7 @@ def check(make):
             is_same = of_own == data or (make is Protobuf and schema.same(of_own, data))
             assert is_same, f"the reference's JSON is encoded as {of_own.hex()}{about}"
         if make is not Json:
-            check_framing(schema, f"{topic}-{batch}-value", f"{topic}-plain", 2 * BATCH * batch, samples, decoded)
+            check_framing(schema, f"{topic}-{batch}-value", f"{topic}-plain-{batch}", samples, decoded)
         offset += 3 * BATCH
     print(f"# {make.__name__}: {offset // 3} values, seed {seed}")
 

@@ -5,9 +5,11 @@
  */
 
 import type { Acl } from '../../../protocol/acls.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import { joinBuffers } from '../../../protocol/samsa/mirror.ts';
 import { retryTopicOf } from '../../../protocol/samsa/scheduling.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { throwIfFailed } from '../../client/errors.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
@@ -32,7 +34,7 @@ import {
 import { hiddenTopics } from '../copy/hidden-topics.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
 import type { RegistrySnapshot } from '../copy/registry-snapshot.ts';
-import { copySchemas, originOf } from '../copy/schemas.ts';
+import { copySchemas, originOf, restorePlainSchemas } from '../copy/schemas.ts';
 import { readTopicDefaults } from '../copy/topic-configs.ts';
 import { checkMirrorSupport, createMirrorTopic, promoteTopics } from '../mirror/mirror-topics.ts';
 import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
@@ -126,6 +128,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       // Create the ACLs first, so that the restored records are never readable without them.
       await addAcls(cluster, plan.acls);
       for (const topic of created) await createMirrorTopic(cluster, topic);
+      await keepPlainSchemas(context);
       await copyRecords(context, plan);
       await addQuotas(cluster, plan.quotas, summary.omit);
       await restoreProgress(context, plan, groups, queues);
@@ -358,6 +361,23 @@ async function restoreSchemas(context: RestoreContext, { schemas: archived }: Re
   notCopied.forEach(summary.note);
   if (omission !== undefined) summary.omit(omission);
   return records.length;
+}
+
+async function keepPlainSchemas({ cluster, targets, options, summary }: RestoreContext): Promise<void> {
+  const { schemasTopic = SCHEMAS_TOPIC } = options;
+  if (schemasTopic === null) return;
+
+  const kept = targets.filter(({ source, topic }) => source.name === topic.name);
+  const topicIds = await cluster.retrying(async () => {
+    const { topics } = await cluster.metadata(kept.map(({ source }) => source.name));
+    for (const topic of topics) throwIfFailed(topic, `topic ${topic.name}`);
+    const byName = new Map(topics.map(({ name, topicId }) => [name, topicId]));
+    return new Map(kept.map(({ source }) => [source.topicId, byName.get(source.name)!]));
+  });
+  await restorePlainSchemas(cluster, schemasTopic, topicIds).catch((failure: unknown) => {
+    if (!(failure instanceof KafkaError)) throw failure;
+    summary.note(`if the topics had plain schemas, save them again: ${failure.message}`);
+  });
 }
 
 async function copyRecords({ cluster, targets, options }: RestoreContext, { cut, endOf }: RestorePlan): Promise<void> {

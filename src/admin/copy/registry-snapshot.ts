@@ -169,7 +169,7 @@ function splitSubject(given: unknown, defaultContext = '.'): Pick<Entry, 'subjec
 }
 
 /** The fields of a JSON key or value. A malformed one has none. */
-function fieldsOf(text: string): Fields {
+export function fieldsOf(text: string): Fields {
   try {
     return Object(parseRecordJson(text));
   } catch {

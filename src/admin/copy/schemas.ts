@@ -7,6 +7,7 @@ import { boundsOf, existing } from '../../client/consume/offsets.ts';
 import { scan } from '../../client/consume/scan.ts';
 import { appendAt, createSchemasTopic, REGISTRY_READ, type SchemaRecord } from '../../client/schemas/schemas-topic.ts';
 import { brokerLimits, mapInSlices } from './limits.ts';
+import { type CopiedTopicIds, settingsForCopies } from './plain-schemas.ts';
 import { RegistrySnapshot } from './registry-snapshot.ts';
 import { type SchemaScope, type SchemaSelection, selectSchemas } from './schema-selection.ts';
 
@@ -50,6 +51,17 @@ export async function copySchemas(
   });
 }
 
+/** Gives restored topics the plain schemas of their originals. */
+export function restorePlainSchemas(cluster: Cluster, topic: string, topicIds: CopiedTopicIds): Promise<void> {
+  return cluster.retrying(async () => {
+    const { snapshot, endOffset = 0 } = await readRegistry(cluster, topic);
+    let offset = endOffset;
+    for (const { key, value, origin } of settingsForCopies(snapshot, topicIds)) {
+      await append(cluster, topic, offset++, [{ key, value }], origin);
+    }
+  });
+}
+
 /** If the topic does not exist, or the user may not describe it, the snapshot is empty and has no end offset. */
 export async function readRegistry(cluster: Cluster, topic: string) {
   const snapshot = new RegistrySnapshot();
@@ -77,8 +89,14 @@ export async function offsetRangeOf(cluster: Cluster, topic: string) {
 }
 
 /** Rejects with a retriable error if the topic no longer ends at the offset. */
-async function append(cluster: Cluster, topic: string, offset: number, batch: readonly SchemaRecord[], origin: string) {
-  const headers = { [ORIGIN_HEADER]: origin };
+async function append(
+  cluster: Cluster,
+  topic: string,
+  offset: number,
+  batch: readonly SchemaRecord[],
+  origin?: string,
+) {
+  const headers = origin === undefined ? {} : { [ORIGIN_HEADER]: origin };
   const isAppended = await appendAt(cluster, { topic, partition: 0 }, offset, batch, headers).catch(
     (failure: unknown) => {
       if (!(failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE')) throw failure;

@@ -36,6 +36,7 @@ const MAX_START_OFFSETS = 2000;
 
 /** A topic in the destination cluster, with its config overrides. */
 export interface LocalTopic {
+  readonly topicId: string;
   readonly partitions: number;
   readonly configs: ReadonlyMap<string, string>;
 }
@@ -121,6 +122,9 @@ export class MetadataSync {
         await attempt(`topic ${topic.name}`, this.#syncTopic(topic, defaults, result));
       }
     }
+
+    // A plain schema names the ID of its topic, which a new topic has only now.
+    if (added.some(localTopic)) await attempt('schemas', this.#syncSchemas({ ...result, problems: [], notes: [] }));
 
     const sync = {
       source,
@@ -271,7 +275,10 @@ export class MetadataSync {
   async #syncSchemas({ problems, notes, copied }: SyncResult): Promise<void> {
     const { source, definition } = this.#options;
     const { schemasTopic } = definition;
-    const outcome = await this.#schemas.run(this.#ownTopics()).catch((failure: unknown) => {
+    const names = this.#ownTopics();
+    const copies = names.map((name) => this.#options.localTopic(name)!);
+    const topicIds = new Map(copies.map(({ configs, topicId }) => [mirrorTopicState(configs)!.source, topicId]));
+    const outcome = await this.#schemas.run(names, { topicIds }).catch((failure: unknown) => {
       if (schemasTopic !== null) throw failure;
       // With `--no-schemas`, a damaged registry must not hold up a promotion.
       notes.push(`the source's schema IDs may be given to other schemas: ${reasonOf(failure)}`);

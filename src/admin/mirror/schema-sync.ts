@@ -1,10 +1,16 @@
 import type { Cluster } from '../../client/cluster.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+import { type CopiedTopicIds, settingsForCopies } from '../copy/plain-schemas.ts';
 import type { SchemaSelection } from '../copy/schema-selection.ts';
 import { copySchemas, offsetRangeOf, originOf, readRegistry } from '../copy/schemas.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
 
 type Outcome = Omit<SchemaSelection, 'records'>;
+
+interface RunOptions {
+  readonly dryRun?: boolean;
+  readonly topicIds?: CopiedTopicIds;
+}
 
 /** Keeps this cluster's schema registry in step with that of a mirror's source (ADR 0093). */
 export class SchemaSync {
@@ -27,7 +33,10 @@ export class SchemaSync {
    * has no registry, or hides it.
    * @param mirrored the topics that the mirror has created
    */
-  async run(mirrored: Iterable<string>, { dryRun = false } = {}): Promise<Outcome | undefined> {
+  async run(
+    mirrored: Iterable<string>,
+    { dryRun = false, topicIds = new Map() }: RunOptions = {},
+  ): Promise<Outcome | undefined> {
     const source = this.#source;
     const destination = this.#destination;
     const definition = this.#definition;
@@ -35,9 +44,11 @@ export class SchemaSync {
     const range = await offsetRangeOf(source, topic);
     if (range === undefined) return undefined;
     const origin = originOf((await source.metadata([])).clusterId, (await source.topic(topic)).topicId);
-    const fingerprint = JSON.stringify([origin, range, await offsetRangeOf(destination, this.#localTopic)]);
+    const localRange = await offsetRangeOf(destination, this.#localTopic);
+    const fingerprint = JSON.stringify([origin, range, localRange, [...topicIds]]);
     if (fingerprint === this.#last?.fingerprint) return this.#last.outcome;
     const { snapshot } = await source.retrying(() => readRegistry(source, topic));
+    for (const entry of settingsForCopies(snapshot, topicIds)) snapshot.entries.set(entry.key, entry);
     const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
     const { records: _, ...outcome } = await copySchemas(destination, this.#localTopic, snapshot, {
       mode: definition.schemasTopic === null ? 'ids' : 'mirror',

@@ -86,10 +86,14 @@ export class MirrorCoordinator {
     const cluster = shared.createChild();
     const localTopic = (topic: string) => {
       const image = metadata.image();
-      const partitions = image.topicsByName.get(topic)?.partitions.size;
-      return partitions === undefined
-        ? undefined
-        : { partitions, configs: image.configs(ConfigResourceType.TOPIC, topic) };
+      const found = image.topicsByName.get(topic);
+      return (
+        found && {
+          topicId: found.id,
+          partitions: found.partitions.size,
+          configs: image.configs(ConfigResourceType.TOPIC, topic),
+        }
+      );
     };
     const sync = new MetadataSync({
       mirror: this.#name,

@@ -243,6 +243,7 @@ function addSchemaCommands(program: Command, run: Run): void {
     .option(...PROTO_PATH)
     .option('--key', 'for the keys instead of the values')
     .option('--none', 'remove the saved schema')
+    .option('--new-format', "save it even if the topic's newest records have another format")
     .option(...force)
     .action(run((actions) => actions.useSchema));
 

@@ -10,7 +10,7 @@ import { nextIteration, sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { toUtf8, utf8Chunks } from '../../common/platform/decode-text.ts';
 import { MAX_LINE_BYTES, type NumberedLines, splitLines } from '../../services/records/files/lines.ts';
-import { isBinaryByte } from '../../services/records/messages/undecoded.ts';
+import { isBinaryByte } from '../../services/schema-registry/binary.ts';
 import type { ConversionOptions } from '../../services/schema-registry/formats/conversion.ts';
 import { readBytes, UsageError } from './arguments.ts';
 import { unescaped } from './message-format.ts';

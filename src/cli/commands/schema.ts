@@ -2,17 +2,18 @@
  * Implements the `samsa schema` subcommands: list, show, register, check, compatibility, use and delete. Like `produce`
  * and `consume`, they access the schema registry topic directly.
  */
-import { extname } from 'node:path';
 import { DESCRIBE_BROKER_STATUS } from '../../../protocol/samsa/schema/describe-broker-status.ts';
 import type { Reference } from '../../client/schemas/schema-content.ts';
+import { extensionOf } from '../../common/platform/file-extension.ts';
 import { runToEnd } from '../../common/platform/workers/executor.ts';
 import { shellCommand } from '../../common/text/wording.ts';
 import { RegistryError } from '../../services/schema-registry/errors.ts';
 import { reasonsOf } from '../../services/schema-registry/reasons.ts';
 import type { SchemaRequest } from '../../services/schema-registry/registry.ts';
-import { savedChoice } from '../../services/schema-registry/saved-choice.ts';
+import { currentChoices, savedChoice } from '../../services/schema-registry/saved-choice.ts';
 import type { SchemaVersion } from '../../services/schema-registry/store/records.ts';
 import type { RegistryState } from '../../services/schema-registry/store/state.ts';
+import { advising } from '../../services/schema-registry/topic-format.ts';
 import { ExitCode } from '../exit-code.ts';
 import { readTextArgument, UsageError } from './arguments.ts';
 import { type ChangeFlags, showDryRun } from './change-command.ts';
@@ -151,11 +152,12 @@ export async function schemaCompatibility(
 interface UseFlags extends RegistryFlags, ForceFlag, Pick<PlainSchemaFlags, 'protoMessage' | 'framing' | 'protoPath'> {
   readonly key?: boolean;
   readonly none?: boolean;
+  readonly newFormat?: boolean;
 }
 
 /** Shows, saves or removes the schema of a topic's values or keys that have no schema ID. */
 export async function useSchema(session: Session, topic: string, name: string | undefined, flags: UseFlags) {
-  const { cluster, output } = session;
+  const { cluster, output, stderr } = session;
   const { none = false, protoMessage, framing, protoPath } = flags;
   const part = flags.key === true ? 'key' : 'value';
   if (none && name !== undefined) throw new UsageError('--none cannot be used with a schema');
@@ -163,21 +165,31 @@ export async function useSchema(session: Session, topic: string, name: string | 
     throw new UsageError(`--${protoMessage === undefined ? 'framing' : 'proto-message'} needs a schema`);
   }
 
-  const { registry, state, saveChoice } = await open(session, flags);
+  const { registry, state, checkChoice, saveChoice } = await open(session, flags);
+  const onWarning = (text: string): void => void stderr.write(`samsa: ${text}\n`);
+  const options = { ...TASK_OPTIONS, topic, part, isNewFormat: flags.newFormat, onWarning } as const;
+  const withAdvice = advising('If the topic is changing its format, add --new-format');
   const save = async (choice: Parameters<typeof saveChoice>[3]) => {
     if (flags.force !== true) await requireOwnRegistry(session);
-    return saveChoice(registry, cluster, { ...TASK_OPTIONS, topic, part }, choice);
+    return saveChoice(registry, cluster, options, choice).catch(withAdvice);
   };
 
   let saved = savedChoice(state, topic, part) ?? null;
   if (none && flags.dryRun) return showDryRun(session, saved ? [`Remove the ${part} schema of ${topic}`] : []);
   if (none && saved !== null) saved = await save(null);
   if (name !== undefined) {
-    const choice = await plainChoiceOf(name, { message: protoMessage, framing }, protoPath);
+    const named = await plainChoiceOf(name, { message: protoMessage, framing }, protoPath);
+    const choice = 'files' in named ? named : { ...named, subject: named.subject ?? name };
     // Do not save a schema for a misspelled topic.
     await cluster.topic(topic);
-    if (flags.dryRun) return showDryRun(session, [`Use ${name} for the ${part}s of ${topic}`]);
-    saved = await save('files' in choice ? choice : { ...choice, subject: choice.subject ?? name });
+    if (flags.dryRun) {
+      await checkChoice(registry, cluster, options, choice).catch(withAdvice);
+      return showDryRun(session, [`Use ${name} for the ${part}s of ${topic}`]);
+    }
+    saved = await save(choice);
+  } else if (saved !== null && (await currentChoices(cluster, state, topic))[part] === undefined) {
+    onWarning(`${saved.subject} was saved for an earlier topic with this name. To use it again, save it again`);
+    saved = null;
   }
 
   output.json({ topic, part, plainSchema: saved });
@@ -263,7 +275,7 @@ async function requestOf(
   { type, reference = [], normalize = false }: NewSchemaFlags,
 ): Promise<SchemaRequest> {
   const schemaType =
-    type?.toUpperCase() ?? TYPES_BY_EXTENSION[extname(file)] ?? state.versions(subject).at(-1)?.schemaType;
+    type?.toUpperCase() ?? TYPES_BY_EXTENSION[extensionOf(file)] ?? state.versions(subject).at(-1)?.schemaType;
   if (schemaType === undefined) throw new UsageError('specify the schema type: --type avro, json or protobuf');
   const schema = await readTextArgument(file, stdin);
   // Reject an empty schema here, because the registry would interpret it as a reference to the latest version.

@@ -6,8 +6,10 @@ import { TimeBudget } from '../../common/async/time-budget.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { silentLogger } from '../../common/platform/logging/logger.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
+import { shellCommand } from '../../common/text/wording.ts';
 import { LazyRegistry, type RecordCodec } from '../../services/records/codec.ts';
 import type { ConversionOptions } from '../../services/schema-registry/formats/conversion.ts';
+import { FormatConflict } from '../../services/schema-registry/topic-format.ts';
 import type { Choice, Choices, SchemaValues } from '../../services/schema-registry/values.ts';
 import type { Framing, PlainUse, SchemaChoice } from '../../services/schema-registry/wire.ts';
 import { UsageError } from './arguments.ts';
@@ -62,10 +64,7 @@ export function registryOf(cluster: Cluster, topic = SCHEMAS_TOPIC): LazyRegistr
 export async function decoderOf(cluster: Cluster, topics: readonly string[], flags: SchemaFlags): Promise<RecordCodec> {
   const options = { task: TASK_OPTIONS, timeoutMs: cluster.config.apiTimeoutMs, plain: await choicesOf(flags) };
   const codec = registryOf(cluster, flags.schemasTopic).codec(cluster, options);
-  for (const topic of topics) {
-    // Encoding no messages checks the schemas, their message types and their framings.
-    await (await codec.encoder(topic, options.plain ?? {})).encode([], { maxBytes: 0, where: () => '' });
-  }
+  for (const topic of topics) await codec.checkPlainSchemas(topic);
   return codec;
 }
 
@@ -76,7 +75,11 @@ export async function encoderOf(
   flags: SchemaFlags & ConversionOptions,
 ): Promise<Encoder> {
   const codec = registryOf(cluster, flags.schemasTopic).codec(cluster, { task: TASK_OPTIONS });
-  const { schemas, encode } = await codec.encoder(topic, (await choicesOf(flags, true)) ?? {});
+  const { schemas, encode } = await codec.encoder(topic, (await choicesOf(flags, true)) ?? {}).catch((failure) => {
+    if (!(failure.cause instanceof FormatConflict)) throw failure;
+    const commands = `See ${shellCommand`samsa schema use ${topic} FILE`}, --schema SUBJECT@VERSION and --plain-schema`;
+    throw new Error(`${failure.cause.message}. ${commands}`, { cause: failure });
+  });
   const options = { maxBytes: MAX_ENCODED_BYTES, where: () => 'the ', conversion: flags };
   await encode([], options);
   return { schemas, encode: (messages, onMisfit) => encode(messages, { ...options, onMisfit }) };

@@ -2,10 +2,11 @@ import type { Cluster } from '../../client/cluster.ts';
 import { sourceOf } from '../schema-registry/parser.ts';
 import { saveChoice } from '../schema-registry/plain-schemas.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
-import { type SavedChoice, savedChoice, type TopicPart } from '../schema-registry/saved-choice.ts';
+import { currentChoices, type SavedChoice, type TopicPart } from '../schema-registry/saved-choice.ts';
 import type { SchemaFiles } from '../schema-registry/schema-files.ts';
 import { updateConfig } from '../schema-registry/settings.ts';
 import type { RegistryState } from '../schema-registry/store/state.ts';
+import { FormatConflict } from '../schema-registry/topic-format.ts';
 import type { DeclaredSchema, InitDeclaration } from './declarations.ts';
 
 export interface DeclaredPlainSchema extends InitDeclaration, TopicPart {
@@ -74,20 +75,28 @@ export async function registerAfterRestore(
   return 'done';
 }
 
-/** Saves a topic's plain schema, unless it has one, or an earlier start has saved one that was removed since. */
+/**
+ * Saves a topic's plain schema, unless it has one, or an earlier start has saved one that was removed since. Resolves
+ * with the conflict if the topic's records contradict it.
+ */
 export async function saveIfMissing(
   registry: SchemaRegistry,
   cluster: Cluster,
   { topic, part, choice }: DeclaredPlainSchema,
   wasApplied: boolean,
-): Promise<'done' | 'different' | 'removed'> {
+): Promise<'done' | 'different' | 'removed' | FormatConflict> {
   const state = await registry.store.read(cluster);
-  const saved = savedChoice(state, topic, part);
+  const saved = (await currentChoices(cluster, state, topic))[part];
   if (saved !== undefined) return isSame(state, saved, choice) ? 'done' : 'different';
   if (wasApplied) return 'removed';
 
-  await saveChoice(registry, cluster, { topic, part, owner: 'init' }, choice);
-  return 'done';
+  try {
+    await saveChoice(registry, cluster, { topic, part, owner: 'init' }, choice);
+    return 'done';
+  } catch (failure) {
+    if (failure instanceof FormatConflict) return failure;
+    throw failure;
+  }
 }
 
 function isSame(state: RegistryState, saved: SavedChoice, declared: SavedChoice | SchemaFiles): boolean {

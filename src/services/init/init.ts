@@ -441,9 +441,10 @@ class InitRun {
 
       for (const plain of plainSchemas) {
         const identity = ['plain schema', plain.topic, plain.part];
-        const wasApplied = this.#applied.has(identity);
+        const wasApplied = this.#applied.has(identity) && !this.#createdTopics.has(plain.topic);
         const outcome = await this.#step(plain, () => saveIfMissing(registry, cluster, plain, wasApplied));
-        this.#applied.add(identity);
+        if (outcome instanceof Error) this.#warnKept(plain, outcome.message);
+        else this.#applied.add(identity);
 
         const name = `the plain schema of the ${plain.part}s of ${plain.topic}`;
         if (outcome === 'different') this.#warnKept(plain, `${name} is a different one`);

@@ -9,9 +9,9 @@ import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
-import { RegistryError } from '../schema-registry/errors.ts';
+import { asRequestError, RegistryError } from '../schema-registry/errors.ts';
 import type { SchemaIdMemory, SchemaRegistry } from '../schema-registry/registry.ts';
-import { savedChoice } from '../schema-registry/saved-choice.ts';
+import { currentChoices, type TopicChoices } from '../schema-registry/saved-choice.ts';
 import { RegistryState, withoutAlias } from '../schema-registry/store/state.ts';
 import { SchemaStore } from '../schema-registry/store/store.ts';
 import type { Choice, Choices, DecodeOptions, EncodeOptions, SchemaValues } from '../schema-registry/values.ts';
@@ -19,16 +19,17 @@ import {
   changed,
   type DecodedMessage,
   hasSchemaId,
-  type MessagePart,
   mayBeInteger,
   mayHaveSchema,
   PARTS,
   schemaMark,
 } from '../schema-registry/wire.ts';
 import { nameOf, needsPlainSchema } from './messages/undecoded.ts';
+import { inTopicFormat } from './topic-choice.ts';
 
 /** How long text waits for the registry, which it needs only if its topic has a plain schema. */
 const LOOKUP_TIMEOUT_MS = 2000;
+const TEXT = { kind: 'text' } as const;
 
 interface Ports {
   readonly timeBudget: TimeBudget;
@@ -120,18 +121,43 @@ export class RecordCodec {
     this.#options = options;
   }
 
-  /** Rejects with INVALID_REQUEST if one of the schemas does not exist. */
+  /**
+   * Rejects with INVALID_REQUEST if one of the schemas does not exist, or if the consumers of the topic's newest records
+   * could not read what the defaults would write.
+   */
   async encoder(topic: string, wanted: WantedSchemas): Promise<Encoder> {
+    const cluster = this.#cluster;
     const state = await this.#stateFor(wanted);
-    const [keySchema, valueSchema] = PARTS.map((part) => resolved(wanted[`${part}Schema`], state, topic, part));
-    if ((keySchema ?? valueSchema) === undefined) return { schemas: {}, encode: async (messages) => messages };
+    const saved = await currentChoices(cluster, state, topic);
+    const given = PARTS.map((part) => resolved(wanted[`${part}Schema`], state, `${topic}-${part}`, !!saved[part]));
+    const values = given.some(Boolean) ? (await this.#loadValues())(state, new Map([[topic, saved]])) : undefined;
+
+    const checks = PARTS.map(async (part, at) => {
+      if (wanted[`${part}Schema`] === undefined) return undefined;
+      const choice = given[at];
+      const question = choice ? values!.questionOf(choice, topic, part) : { topic, part, wanted: TEXT };
+      return inTopicFormat(cluster, state, question, choice);
+    });
+    const [keySchema, valueSchema] = await Promise.all(checks).catch((cause: unknown) => {
+      throw asRequestError(cause);
+    });
+    if (values === undefined) return { schemas: {}, encode: async (messages) => messages };
 
     const choices = { keySchema, valueSchema };
-    const values = (await this.#loadValues())(state);
     return {
       schemas: values.used(choices, topic),
       encode: (messages, options) => values.encodeAll(messages, choices, { ...options, topic }),
     };
+  }
+
+  /** Rejects with INVALID_REQUEST if a plain schema to decode with, its message type or its framing does not exist. */
+  async checkPlainSchemas(topic: string): Promise<void> {
+    const { plain } = this.#options;
+    if (plain === undefined) return;
+
+    const state = await this.#stateFor(plain);
+    const saved = new Map([[topic, await currentChoices(this.#cluster, state, topic)]]);
+    await (await this.#loadValues())(state, saved).encodeAll([], plain, { topic, maxBytes: 0, where: () => '' });
   }
 
   /** Whether a plain schema is saved for the topic's keys or values. Undefined if the registry cannot be read. */
@@ -139,7 +165,9 @@ export class RecordCodec {
     return getOrInsert(this.#hasPlainSchema, topic, async () => {
       if (this.#registry.options.isOff) return false;
       const state = await this.#read(() => true, LOOKUP_TIMEOUT_MS).catch(asUnavailable);
-      return state instanceof Error ? undefined : PARTS.some((part) => savedChoice(state, topic, part) !== undefined);
+      if (state instanceof Error) return undefined;
+      const { key, value } = await currentChoices(this.#cluster, state, topic);
+      return (key ?? value) !== undefined;
     });
   }
 
@@ -167,7 +195,13 @@ export class RecordCodec {
     const needs = (message: ConsumedMessage) => this.#needOf(message, isPlain);
     const timeoutMs = messages.some(needs) ? this.#options.timeoutMs : LOOKUP_TIMEOUT_MS;
     const state = await this.#read((stale) => valuesOf(stale).hasSchemasOf(messages), timeoutMs).catch(asUnavailable);
-    if (!(state instanceof Error)) return yield* valuesOf(state).decodeAll(messages, options);
+    if (!(state instanceof Error)) {
+      const saved = new Map<string, TopicChoices>();
+      for (const { topic } of messages) {
+        if (!saved.has(topic)) saved.set(topic, await currentChoices(this.#cluster, state, topic));
+      }
+      return yield* valuesOf(state, saved).decodeAll(messages, options);
+    }
 
     const decodeError = `the schemas cannot be read: ${state.message}`;
     const isFatal = (message: ConsumedMessage) =>
@@ -211,21 +245,21 @@ export class RecordCodec {
     return this.#registry.store.read(this.#cluster, suffices, timeoutMs);
   }
 
-  async #loadValues(): Promise<(state: RegistryState) => SchemaValues> {
+  async #loadValues(): Promise<(state: RegistryState, saved?: ReadonlyMap<string, TopicChoices>) => SchemaValues> {
     const { SchemaValues } = await import('../schema-registry/load.ts');
     const registry = await this.#registry.load();
-    return (state) => new SchemaValues(registry, this.#options.task, state, this.#options.plain);
+    return (state, saved = new Map()) =>
+      new SchemaValues(registry, this.#options.task, state, saved, this.#options.plain);
   }
 }
 
 /** Decoding failed for the messages as a whole. Their stored bytes can still be read. */
 export class UnreadableSchemas extends KafkaError {}
 
-function resolved(wanted: WantedSchemas['keySchema'], state: RegistryState, topic: string, part: MessagePart) {
+function resolved(wanted: WantedSchemas['keySchema'], state: RegistryState, subject: string, isSaved: boolean) {
   if (wanted?.auto !== true) return wanted;
-  const subject = `${topic}-${part}`;
-  const exists = savedChoice(state, topic, part) ?? state.versions(withoutAlias(state, subject))[0];
-  return exists && { subject, ...wanted };
+  const exists = isSaved || state.versions(withoutAlias(state, subject)).length > 0;
+  return exists ? { subject, ...wanted } : undefined;
 }
 
 function isFromFiles(choice: Choice): boolean {

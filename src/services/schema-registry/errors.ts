@@ -1,3 +1,5 @@
+import { KafkaError } from '../../../protocol/errors.ts';
+
 /** The error codes of Confluent's Schema Registry: an HTTP status, optionally followed by two more digits. */
 const CODES = {
   SUBJECT_NOT_FOUND: 40_401,
@@ -51,6 +53,11 @@ export function unsupported(what: string): RegistryError {
 
 export function invalidValue(why: string, cause?: unknown): RegistryError {
   return new RegistryError('INVALID_REQUEST', why, { cause });
+}
+
+/** Converts a registry failure for an interface that reports Kafka's errors. */
+export function asRequestError(cause: unknown): unknown {
+  return cause instanceof RegistryError ? new KafkaError('INVALID_REQUEST', cause.message, { cause }) : cause;
 }
 
 export function messageOf(failure: unknown): string {

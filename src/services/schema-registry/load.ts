@@ -4,7 +4,7 @@
  */
 
 export { deleteSubject, deleteVersion } from './deletions.ts';
-export { saveChoice } from './plain-schemas.ts';
+export { checkChoice, saveChoice } from './plain-schemas.ts';
 export { LATEST, versionOf, versionsWithId } from './queries.ts';
 export { SchemaRegistry } from './registry.ts';
 export { isSchemaFile, readSchemaFiles } from './schema-files.ts';

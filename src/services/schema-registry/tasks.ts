@@ -16,7 +16,8 @@ import type { Incompatibility, ParsedSchema, Source } from './formats/format.ts'
 import { parseJsonSchema } from './formats/json/json.ts';
 import { PlainLayout } from './formats/plain.ts';
 import { parseProtobuf } from './formats/protobuf/protobuf.ts';
-import { countOf, type Packed } from './packed.ts';
+import { fitSample, type SampleFit } from './formats/sample-fit.ts';
+import { countOf, type Packed, unpack } from './packed.ts';
 import type { Framing, PlainUse, UsedSchema } from './wire.ts';
 
 const FORMATS = new Map([
@@ -151,6 +152,12 @@ export const plainMessageType = task(
   (input: PlainUse & { source: SchemaSource }, cache) => new PlainLayout(parsed(input.source, cache), input).message,
 );
 
+/** Tries a schema on keys or values that have no schema ID. */
+export const fitValues = task('fit', (input: PlainUse & { source: SchemaSource; values: Packed }, cache): SampleFit => {
+  const fit = fitSample(parsed(input.source, cache), input, unpack(input.values));
+  return { ...fit, schemaType: input.source.type };
+});
+
 interface DecodeInput {
   readonly source: SchemaSource;
   /** Set if the values have no schema ID. */
@@ -187,6 +194,7 @@ function decodeBatch(input: DecodeInput, cache: TaskCache): DecodedValues {
   const texts = new Results(Math.min(3 * bytes.length, input.budgetBytes));
   const declared = new Results(0);
   const plain = input.plain && new PlainLayout(schema, input.plain);
+  plain?.learnFrom(bytes, values.bounds);
   const decode = schema.decoder(texts.output, plain);
   const decodeDeclared = input.isSearch ? schema.declaredNamesDecoder?.(declared.output, plain) : undefined;
   const uses = new Map<number, Pick<UsedSchema, 'message' | 'framing'>>();

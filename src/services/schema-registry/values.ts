@@ -9,18 +9,26 @@ import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
 import { abridged } from '../../common/text/wording.ts';
-import { invalidValue, RegistryError } from './errors.ts';
+import { asRequestError, invalidValue, RegistryError } from './errors.ts';
 import type { ConversionOptions } from './formats/conversion.ts';
 import { countOf, pack, unpack } from './packed.ts';
 import { type SchemaParser, sourceOf } from './parser.ts';
 import { LATEST, versionOf, versionsWithId } from './queries.ts';
 import type { SchemaRegistry } from './registry.ts';
-import { savedChoice } from './saved-choice.ts';
+import type { TopicChoices } from './saved-choice.ts';
 import type { SchemaFiles } from './schema-files.ts';
 import type { SchemaVersion } from './store/records.ts';
 import { type RegistryState, withoutAlias } from './store/state.ts';
 import { qualified } from './subjects.ts';
-import { type DecodedValues, decodeValues, type EncodeFailure, encodeValues, type SchemaSource } from './tasks.ts';
+import {
+  type DecodedValues,
+  decodeValues,
+  type EncodeFailure,
+  encodeValues,
+  fitValues,
+  type SchemaSource,
+} from './tasks.ts';
+import type { FormatQuestion } from './topic-format.ts';
 import {
   changed,
   type DecodedMessage,
@@ -107,13 +115,24 @@ export class SchemaValues {
   readonly #timeBudget: TimeBudget;
   readonly #parser: SchemaParser;
   readonly #state: RegistryState;
+  readonly #saved: ReadonlyMap<string, TopicChoices>;
   readonly #plain: Choices;
   readonly #byMark = new Map<string, Chosen | null>();
   readonly #last = new Map<MessagePart, { id: SchemaMark['id']; topic: string; schema: Chosen | undefined }>();
   readonly #plainByTopic = new Map<string, Record<MessagePart, Chosen | undefined>>();
 
-  /** @param plain plain schemas to decode with, instead of those that are saved for the topics */
-  constructor(registry: SchemaRegistry, options: TaskOptions, state: RegistryState, plain: Choices = {}) {
+  /**
+   * @param saved the plain schemas of the topics that will be read or written
+   * @param plain plain schemas to decode with, instead of those
+   */
+  constructor(
+    registry: SchemaRegistry,
+    options: TaskOptions,
+    state: RegistryState,
+    saved: ReadonlyMap<string, TopicChoices>,
+    plain: Choices = {},
+  ) {
+    this.#saved = saved;
     this.#plain = plain;
     this.#maxValueBytes = registry.maxValueBytes;
     this.#timeBudget = registry.timeBudget;
@@ -242,7 +261,7 @@ export class SchemaValues {
     if (known !== undefined) return known;
 
     const [key, value] = PARTS.map((part): Chosen | undefined => {
-      const choice = this.#plain[`${part}Schema`] ?? savedChoice(this.#state, topic, part);
+      const choice = this.#plain[`${part}Schema`] ?? this.#saved.get(topic)?.[part];
       try {
         return choice && this.#choose({ ...choice, plain: true }, topic, part);
       } catch (failure) {
@@ -312,6 +331,17 @@ export class SchemaValues {
     return { keySchema, valueSchema };
   }
 
+  /** Describes the format that a choice would write, to compare it with the topic's records. */
+  questionOf(choice: Choice, topic: string, part: MessagePart): FormatQuestion {
+    const { schemaType, isPlain, message, framing, source } = this.#choose(choice, topic, part);
+    return {
+      topic,
+      part,
+      wanted: isPlain ? { kind: 'plain', schemaType, framing } : { kind: 'id', schemaType },
+      fit: (values) => this.#parser.run(fitValues, { source: source(), message, framing, values: pack(values) }),
+    };
+  }
+
   /**
    * Encodes either the keys or the values of the messages, replacing the entries of `messages` in place. Resolves with
    * the total encoded size.
@@ -379,7 +409,7 @@ export class SchemaValues {
     }
 
     if (given.plain === false && given.framing !== undefined) throw invalidValue('a framing needs a plain schema');
-    const saved = given.plain === false ? undefined : savedChoice(this.#state, topic, part);
+    const saved = given.plain === false ? undefined : this.#saved.get(topic)?.[part];
     const isOwn = given.subject === `${topic}-${part}` && (given.id ?? given.version) === undefined;
     const schema = this.#version(isOwn ? (saved ?? given) : given);
     const savedMessage = isOwn || schema.subject === saved?.subject ? saved?.message : undefined;
@@ -473,10 +503,6 @@ function undecoded(message: DecodedMessage, decodeError: string): DecodedMessage
 
 function nameOf({ version, subject }: Chosen): string {
   return version < 0 ? subject : `version ${version} of ${subject}`;
-}
-
-function asRequestError(cause: unknown): unknown {
-  return cause instanceof RegistryError ? new KafkaError('INVALID_REQUEST', cause.message, { cause }) : cause;
 }
 
 function encodeError(name: string, schema: Chosen, { kind, why }: EncodeFailure, maxBytes: number): KafkaError {

@@ -114,7 +114,7 @@ describe('Avro types in several files', () => {
   const VALUE = Buffer.from('\x0e\x08Graz');
 
   test('are found beside the file, whatever their files are called, and are saved with it', async () => {
-    avsc('beside/common.avsc', ADDRESS);
+    avsc('beside/COMMON.AVSC', ADDRESS);
     file('beside/broken.avsc', '{');
     const path = avsc('beside/Customer.avsc', CUSTOMER);
 
@@ -156,6 +156,7 @@ describe('Avro types in several files', () => {
 test('the extension of a file names its format, in any case', async () => {
   await samsa(['produce', 't', '--plain-schema', protoFile('ID.PROTO', 'message Id { int32 id = 1; }')], '{"id":7}');
   expect(await stored('t')).toEqual([Buffer.from('0807', 'hex')]);
+  await samsa(['schema', 'register', 'ids', join(directory, 'ID.PROTO')]);
   expect(await failure('produce', 't', '--plain-schema', file('id.json', '"long"'))).toMatch(/extension.*\.avsc/);
 });
 
@@ -177,7 +178,7 @@ describe('framings', () => {
   ] as const)('$framing', ({ framing, schema, json, framed, bare }) => {
     test('is recognized in each value, and written if it is named', async () => {
       await samsa(['produce', 't', '--framing', framing, '--plain-schema', ...schema], json);
-      await samsa(['produce', 't', '--plain-schema', ...schema], json);
+      await samsa(['produce', 't', '--framing', 'none', '--plain-schema', ...schema], json);
       expect(await stored('t')).toEqual([framed, bare]);
 
       await samsa(['schema', 'use', 't', ...schema]);
@@ -189,15 +190,14 @@ describe('framings', () => {
     test('is not lost when decoded lines are sent again', async () => {
       await broker.produce('t', { value: framed });
       const lines = await samsa(['consume', 't', '-e', '--json', '--decode', '--plain-schema', ...schema]);
-      const produce = ['produce', 't', '--json', '--plain-schema', ...schema];
+      const produce = (topic: string) => ['produce', topic, '--json', '--plain-schema', ...schema];
 
-      expect((await cli(broker.port, produce, { stdin: lines })).stderr).toContain(`add --framing ${framing}`);
-      await broker.createTopic('u');
+      expect((await cli(broker.port, produce('u'), { stdin: lines })).stderr).toContain(`add --framing ${framing}`);
       await samsa(['schema', 'use', 'u', ...schema]);
       const withSaved = await cli(broker.port, ['produce', 'u', '--json', '--schema', 'u-value'], { stdin: lines });
       expect(withSaved.stderr).toContain(`add --framing ${framing}`);
 
-      await samsa([...produce, '--framing', framing], lines);
+      await samsa(produce('t'), lines);
       expect(await stored('t')).toEqual([framed, framed]);
     });
 
@@ -216,26 +216,33 @@ describe('framings', () => {
       const { plainSchema } = (await ask('GET /config/empty-value')).body;
       const savedFor = async (topic: string) => (await ask(`PUT /config/${topic}-value`, { plainSchema })).body;
 
-      expect(await savedFor('t')).toEqual({ plainSchema: { ...plainSchema, framing } });
-      expect(await savedFor('mixed')).toEqual({ plainSchema });
-      expect(await savedFor('future')).toEqual({ plainSchema });
+      const topicId = expect.not.stringMatching(plainSchema.topicId);
+      expect(await savedFor('t')).toEqual({ plainSchema: { ...plainSchema, framing, topicId } });
+      expect(await savedFor('mixed')).toEqual({ plainSchema: { ...plainSchema, topicId } });
+      expect(await savedFor('future')).toEqual({ plainSchema: { ...plainSchema, topicId: undefined } });
       expect(plainSchema).not.toHaveProperty('framing');
       expect(await samsa(['topic', 'list'])).not.toContain('future');
     });
 
     test('once it is saved, every interface writes it and expects it', async () => {
       await broker.produce('t', { value: bare });
-      expect(await samsa(['schema', 'use', 't', ...schema, '--framing', framing])).toContain(framing);
+      const use = ['schema', 'use', 't', ...schema, '--framing', framing];
+      expect(await failure(...use)).toMatch(
+        `without a schema ID, not ${framing === 'single-object' ? 'Avro' : 'Protobuf'} with the framing ${framing}`,
+      );
+      expect(await samsa([...use, '--new-format'])).toContain(framing);
 
+      await broker.produce('t', { value: JSON.parse(json) }, { valueSchema: { framing } });
       await samsa(['produce', 't', '--schema', 't-value'], json);
       await ask('POST /produce', { topic: 't', value: json, valueSchema: { subject: 't-value' } });
       await broker.produce('t', { value: JSON.parse(json) }, { valueSchema: {} });
       await broker.produce('t', { value: JSON.parse(json) }, { valueSchema: { framing: 'none' } });
-      expect(await stored('t')).toEqual([bare, framed, framed, framed, bare]);
+      expect(await stored('t')).toEqual([bare, framed, framed, framed, framed, bare]);
 
       const records = await broker.records('t', { decode: true });
       expect(records.map((each) => each.valueSchema?.framing)).toEqual([
         undefined,
+        framing,
         framing,
         framing,
         framing,
@@ -295,7 +302,7 @@ describe('framings', () => {
   test.each([16_000, 16_384, 100_000])('a message of %i bytes is read with and without its length', async (size) => {
     const json = JSON.stringify({ orderId: 'o'.repeat(size) });
     await samsa(['produce', 't', '--framing', 'length-prefix', '--plain-schema', ...AS_ORDER], json);
-    await samsa(['produce', 't', '--plain-schema', ...AS_ORDER], json);
+    await samsa(['produce', 't', '--framing', 'none', '--plain-schema', ...AS_ORDER], json);
     expect(await samsa(['consume', 't', '-e', '--plain-schema', ...AS_ORDER])).toBe(`${json}\n${json}\n`);
   });
 
@@ -399,19 +406,6 @@ describe('a saved schema', () => {
 
     expect(await search('t', 'total.cents:7')).toMatchObject({ messages: [], undecoded: 1 });
     expect(await failure('produce', 't', '--schema', 't-value')).toContain('not found');
-  });
-
-  test('outlasts its topic, and is restored from a backup', async () => {
-    await broker.produce('t', { value: ORDER });
-    await samsa(['schema', 'use', 't', ...AS_ORDER]);
-    await samsa(['topic', 'delete', 't', '--yes']);
-    await broker.produce('t', { value: ORDER });
-    await samsa(['backup', '--to', join(directory, 'backups')]);
-
-    await broker.reset();
-    expect(await samsa(['schema', 'use', 't'])).toContain('no plain schema');
-    await samsa(['restore', '--from', join(directory, 'backups')]);
-    expect(await samsa(['consume', 't', '-e'])).toBe(`${ORDER_JSON}\n`);
   });
 
   test.each([

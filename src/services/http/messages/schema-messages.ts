@@ -6,7 +6,7 @@ import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import type { MessageReader, ReadLimits } from '../../../client/consume/message-reader.ts';
 import { keptBytes, type Message } from '../../../client/messages.ts';
 import type { WantedSchemas } from '../../records/codec.ts';
-import { isBinary } from '../../records/messages/undecoded.ts';
+import { isBinary } from '../../schema-registry/binary.ts';
 import type { DecodeOptions } from '../../schema-registry/values.ts';
 import { type DecodedMessage, SCHEMA_ID_HEADERS } from '../../schema-registry/wire.ts';
 import type { HttpContext } from '../context.ts';

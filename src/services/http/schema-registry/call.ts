@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Cluster } from '../../../client/cluster.ts';
 import { isGuid, isInteger, isReference } from '../../../client/schemas/schema-content.ts';
@@ -7,7 +8,7 @@ import { listAsJson } from '../../records/json/sliced-json.ts';
 import { checkedMetadata, checkedRuleSet } from '../../schema-registry/contracts.ts';
 import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
 import { sourceOf } from '../../schema-registry/parser.ts';
-import { completedChoice } from '../../schema-registry/plain-schemas.ts';
+import { checkChoice } from '../../schema-registry/plain-schemas.ts';
 import { LATEST, type Scan } from '../../schema-registry/queries.ts';
 import type { SchemaRegistry, SchemaRequest } from '../../schema-registry/registry.ts';
 import { isSavedChoice, topicPartOf } from '../../schema-registry/saved-choice.ts';
@@ -16,6 +17,7 @@ import { type RegistryState, referredSubject, withoutAlias } from '../../schema-
 import type { Decision } from '../../schema-registry/store/store.ts';
 import { qualified } from '../../schema-registry/subjects.ts';
 import { formatSchema } from '../../schema-registry/tasks.ts';
+import { advising } from '../../schema-registry/topic-format.ts';
 import type { HttpContext } from '../context.ts';
 import { NoMemory } from '../messages/message-memory.ts';
 import { holdingShare } from '../messages/schema-messages.ts';
@@ -240,14 +242,22 @@ export class Call {
     };
   }
 
-  /** The body of a config change. A plain schema in it is looked up, so that a misspelled name is not saved. */
+  /** The body of a config change. A plain schema in it is looked up, and compared with the topic's records. */
   async configRequest(): Promise<JsonObject> {
     const { body } = this;
     const target = topicPartOf(this.scope);
     if (target === undefined || !isSavedChoice(body.plainSchema)) return body;
     this.checkMayWrite();
-    const options = { ...target, owner: this.#context.poolClientOf(this.#request) };
-    return { ...body, plainSchema: await completedChoice(this.registry, this.cluster, options, body.plainSchema) };
+
+    // A tool that writes back what it has read must not give the schema of a deleted topic to its successor.
+    const stored = (await this.read()).configs.get(this.scope)?.plainSchema;
+    const { subject, version, topicId } = body.plainSchema;
+    if (topicId !== undefined && isDeepStrictEqual(body.plainSchema, stored)) return body;
+
+    const options = { ...target, owner: this.#context.poolClientOf(this.#request), isNewFormat: this.flag('force') };
+    const checked = checkChoice(this.registry, this.cluster, options, body.plainSchema);
+    const use = await checked.catch(advising('If the topic is changing its format, add force=true'));
+    return { ...body, plainSchema: { subject, version, ...use } };
   }
 
   /** Reads the registry's state as the request's user. See `SchemaStore.read`. */

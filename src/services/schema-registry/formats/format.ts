@@ -90,6 +90,8 @@ export interface ParsedSchema {
    * is no such type, or if none is given and the file has several.
    */
   plainMessageType?(given: string | undefined): string;
+  /** Protobuf only: the full names of the file's top-level message types. */
+  messageTypes?(): string[];
   /** @param message the Protobuf message type */
   frame?(message: string | undefined): Frame;
   /**

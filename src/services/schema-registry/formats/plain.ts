@@ -9,11 +9,13 @@ export class PlainLayout {
   readonly message: string | undefined;
   readonly frame: Frame | undefined;
   readonly #named: Framing | undefined;
+  #isExpected: boolean;
 
   /** Throws if the message type is unknown or ambiguous, or if the schema's format does not have the framing. */
   constructor(schema: ParsedSchema, { message, framing }: PlainUse) {
     this.message = schema.plainMessageType?.(message);
     this.#named = framing;
+    this.#isExpected = framing !== undefined;
     if (framing === 'none') return;
 
     this.frame = schema.frame?.(this.message);
@@ -22,10 +24,24 @@ export class PlainLayout {
     }
   }
 
+  /**
+   * Lets the values of a batch decide for each other. A value can fit its schema with and without a header, so if all
+   * can have one, and one certainly has, all are read with it.
+   */
+  learnFrom(bytes: Buffer, bounds: Uint32Array): void {
+    const { frame } = this;
+    if (frame === undefined || this.#isExpected) return;
+
+    const starts = bounds.subarray(0, -1);
+    const hasHeader = (isExpected: boolean) => (start: number, index: number) =>
+      frame.dataStart(bytes, start, bounds[index + 1]!, isExpected) > start;
+    this.#isExpected = starts.every(hasHeader(true)) && starts.some(hasHeader(false));
+  }
+
   /** Returns where a value's data starts. Throws if it lacks the framing that was named. */
   dataStart(bytes: Buffer, start: number, end: number): number {
     if (this.frame === undefined) return start;
-    const dataStart = this.frame.dataStart(bytes, start, end, this.#named !== undefined);
+    const dataStart = this.frame.dataStart(bytes, start, end, this.#isExpected);
     if (dataStart > start || this.#named === undefined) return dataStart;
     throw invalidValue(`it does not have the framing ${this.#named}`);
   }

@@ -101,8 +101,12 @@ class ProtobufSchema implements ParsedSchema {
     return encodeDescriptor(this.file, this.#missingImports);
   }
 
+  messageTypes(): string[] {
+    return (this.file.messageType ?? []).map(({ name }) => `${scopeOf(this.file)}.${name}`.slice(1));
+  }
+
   plainMessageType(given: string | undefined): string {
-    const names = (this.file.messageType ?? []).map(({ name }) => `${scopeOf(this.file)}.${name}`.slice(1));
+    const names = this.messageTypes();
     if (!given && names.length > 1) throw invalidValue(`name one of the schema's message types: ${names.join(', ')}`);
     return this.#message(given).plan.fullName;
   }
