@@ -875,9 +875,9 @@ const features: Suites = {
     files: ['features/console/cluster.test.ts'],
   },
   'console-failover': {
-    does: "the console's redrive in Chromium, while a partition leader is killed",
+    does: "the console's Live, export, Empty and redrive in Chromium, while partition leaders change",
     tier: 'release',
-    seconds: 30,
+    seconds: 60,
     needs: ['chromium', 'root'],
     covers: ['console/api', 'console/topic', 'src/services/http/produce'],
     files: ['features/console/failover.test.ts'],

@@ -9,7 +9,7 @@ export type Move = Json<'moveList'>['moves'][number];
 
 /** Returns a function that sends a GET request for the given path under `/cluster/`. */
 function loader<Result>(path: string) {
-  return (signal: AbortSignal): Promise<Result> => get(`cluster/${path}`, { signal });
+  return (signal?: AbortSignal): Promise<Result> => get(`cluster/${path}`, { signal });
 }
 
 export const lastOperation = loader<Json<'lastOperation'>>('operation');

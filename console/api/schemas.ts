@@ -1,6 +1,6 @@
 /** Client for the Confluent-compatible schema registry API. */
 import type { SchemaChoice } from './messages.ts';
-import { ApiError, get, post, put } from './request.ts';
+import { ApiError, get, post, put, remove } from './request.ts';
 
 export interface Reference {
   readonly name: string;
@@ -57,7 +57,11 @@ export async function readCompatibility(subject: string, signal?: AbortSignal): 
   return (await get<{ compatibilityLevel: string }>(`config/${segmentOf(subject)}`, options)).compatibilityLevel;
 }
 
-export type PlainSchema = Pick<SchemaChoice, 'version' | 'message' | 'framing'> & { readonly subject: string };
+export type PlainSchema = Pick<SchemaChoice, 'version' | 'message' | 'framing'> & {
+  readonly subject: string;
+  /** The topic that it was saved for. It does not apply to a later one with the same name. */
+  readonly topicId?: string;
+};
 
 /** Reads the schema of the keys or values without a schema ID. Resolves with null if there is none to be had. */
 export async function readPlainSchema(subject: string, signal?: AbortSignal): Promise<PlainSchema | null> {
@@ -73,9 +77,12 @@ export async function readPlainSchemas(topic: string, signal?: AbortSignal): Pro
   return Object.fromEntries(saved.flatMap((schema, at) => (schema === null ? [] : [[subjects[at], schema]])));
 }
 
-/** @param plainSchema null removes it */
-export function setPlainSchema(subject: string, plainSchema: PlainSchema | null): Promise<unknown> {
-  return put(`config/${segmentOf(subject)}`, { plainSchema });
+/**
+ * @param plainSchema null removes it
+ * @param force whether to save it even if the topic's records have another format
+ */
+export function setPlainSchema(subject: string, plainSchema: PlainSchema | null, force = false): Promise<unknown> {
+  return put(`config/${segmentOf(subject)}${force ? '?force=true' : ''}`, { plainSchema });
 }
 
 export function setCompatibility(subject: string, compatibility: string): Promise<unknown> {
@@ -88,9 +95,22 @@ export async function checkSchema(subject: string, schema: NewSchema): Promise<s
   return (await post<{ messages: string[] }>(path, schema)).messages;
 }
 
-/** Registers a schema. If the subject already has this schema, resolves with the existing version. */
-export function registerSchema(subject: string, schema: NewSchema): Promise<Pick<SchemaVersion, 'id' | 'version'>> {
-  return post(`subjects/${segmentOf(subject)}/versions`, schema);
+/**
+ * Registers a schema. If the subject already has this schema, resolves with the existing version.
+ * @param force whether to skip the compatibility check
+ */
+export function registerSchema(
+  subject: string,
+  schema: NewSchema,
+  force = false,
+): Promise<Pick<SchemaVersion, 'id' | 'version'>> {
+  return post(`subjects/${segmentOf(subject)}/versions${force ? '?force=true' : ''}`, schema);
+}
+
+/** Soft-deletes a subject's latest version if it is later than the given one. */
+export async function deleteLaterVersion({ subject, version }: SchemaVersion): Promise<void> {
+  const latest = await readSchema(subject, undefined);
+  if (latest.version > version) await remove(`subjects/${segmentOf(subject)}/versions/${latest.version}`);
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Defines the actions on the Operations tab: the input fields of each action, and the request that it sends. */
-import type { Json, Operation } from '../api/operations.ts';
+import { type Json, listThrottles, type Operation } from '../api/operations.ts';
 import type { Confirmation, Planned } from '../api/plans.ts';
 import { patch, post, put } from '../api/request.ts';
 import { parseConfigs } from '../format/configs.ts';
@@ -128,14 +128,27 @@ export const dataActions: readonly Action[] = [
 export function finishOperation({ method, path, body }: NonNullable<Operation['request']>): Action {
   // The stored body is not trusted to say whether this request is a preview.
   const request = { ...body, preview: undefined, plan: undefined };
+  const send = method === 'PATCH' ? patch : post;
   return {
     title: 'Finish the operation',
     verb: 'Start',
     fields: [{ ...THROTTLE, ...('throttle' in body && { initial: String(body.throttle) }) }],
     isDangerous: path.startsWith('/cluster/nodes/'),
-    send: ({ throttle }, confirmation) =>
-      (method === 'PATCH' ? patch : post)(path.slice(1), { ...request, throttle, ...confirmation }),
+    async send({ throttle }, confirmation) {
+      const finishing = { ...request, throttle, ...confirmation };
+      if ('plan' in confirmation && throttle !== undefined && (await hasThrottleRate())) {
+        // An operation keeps a rate that it finds. The preview fails if the plan has changed, before the rate does.
+        await send(path.slice(1), { ...finishing, preview: true });
+        await put('cluster/throttles', { throttle });
+      }
+      return send(path.slice(1), finishing);
+    },
   };
+}
+
+async function hasThrottleRate(): Promise<boolean> {
+  const { brokers } = await listThrottles();
+  return brokers.some(({ broker, leader, follower }) => broker !== null && (leader ?? follower) !== null);
 }
 
 export const cancelMoves: Action = {

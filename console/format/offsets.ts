@@ -25,6 +25,23 @@ interface Range {
 }
 
 /**
+ * Moves a reader's offsets up to the log start offsets. Every reader of the console follows a topic's changes this way.
+ * @param firstAdded the partitions from this number on are new to the reader, and are added at their start
+ */
+export function withinTopic(
+  offsets: Offsets,
+  partitions: readonly Range[],
+  firstAdded = Number.POSITIVE_INFINITY,
+): Offsets {
+  const moved = new Map(offsets);
+  for (const { partition, earliest } of partitions) {
+    const offset = offsets.get(partition) ?? (partition >= firstAdded ? 0 : undefined);
+    if (offset !== undefined) moved.set(partition, Math.max(offset, earliest ?? 0));
+  }
+  return moved;
+}
+
+/**
  * Returns the offset at which the listing starts. This is `wanted`, unless retention has already deleted that offset,
  * in which case it is the log start offset.
  */

@@ -94,10 +94,12 @@ function Letters({ name, total, isApproximate, onChange }: LettersProps) {
   const { after, before = 0 } = pages.at(-1) ?? {};
   const load = (signal: AbortSignal) => readDeadLetters(name, after, signal);
   const { data, failure, reload } = useLoaded(`dead letters ${after} ${name}`, load, REFRESH_MS);
-  const [checked, setChecked] = useState<readonly string[]>([]);
+  const [ticked, setChecked] = useState<readonly string[]>([]);
   const [asked, setAsked] = useState<{ action: 'retry' | 'discard'; ids: readonly string[] | undefined }>();
   const [warning, setWarning] = useState<string>();
   const letters = data?.deadLetters ?? [];
+  // Someone else may have retried or discarded a ticked dead letter.
+  const checked = ticked.filter((id) => letters.some((each) => each.id === id));
   const next = data?.next ?? undefined;
   const close = (): void => setAsked(undefined);
   const turnTo = (visited: readonly LaterPage[]): void => {

@@ -13,7 +13,7 @@ import { RegisterSchema } from './register-schema.tsx';
 import { SchemaText } from './schema-text.tsx';
 
 /** A topic's Schemas tab: the schemas of its values and keys. */
-export function TopicSchemas({ topic }: { readonly topic: string }) {
+export function TopicSchemas({ topic, topicId }: Pick<PartSchemasProps, 'topic' | 'topicId'>) {
   const { data, failure, reload } = useLoaded(`schemas of ${topic}`, (signal) =>
     Promise.all([listLatest(signal, `${topic}-`), readPlainSchemas(topic, signal)]),
   );
@@ -22,24 +22,33 @@ export function TopicSchemas({ topic }: { readonly topic: string }) {
   const [registered, saved] = data;
   return (
     <div className="topic-schemas">
-      <PartSchemas topic={topic} part="value" registered={registered} saved={saved} onChange={reload} />
-      <PartSchemas topic={topic} part="key" registered={registered} saved={saved} onChange={reload} />
+      <PartSchemas
+        topic={topic}
+        topicId={topicId}
+        part="value"
+        registered={registered}
+        saved={saved}
+        onChange={reload}
+      />
+      <PartSchemas topic={topic} topicId={topicId} part="key" registered={registered} saved={saved} onChange={reload} />
     </div>
   );
 }
 
 interface PartSchemasProps {
   readonly topic: string;
+  readonly topicId: string;
   readonly part: 'key' | 'value';
   readonly registered: readonly SchemaVersion[];
   readonly saved: Readonly<Record<string, PlainSchema>>;
   readonly onChange: () => void;
 }
 
-function PartSchemas({ topic, part, registered, saved, onChange }: PartSchemasProps) {
+function PartSchemas({ topic, topicId, part, registered, saved, onChange }: PartSchemasProps) {
   const scope = `${topic}-${part}`;
   const latest = registered.find((each) => each.subject === scope);
-  const plain = saved[scope];
+  const stored = saved[scope];
+  const plain = (stored?.topicId ?? topicId) === topicId ? stored : undefined;
   const [isRegistering, setRegistering] = useState(false);
   const [edited, setEdited] = useState<PlainSchema>();
 
@@ -65,6 +74,14 @@ function PartSchemas({ topic, part, registered, saved, onChange }: PartSchemasPr
       </div>
       {latest !== undefined && plain?.subject !== scope && <SchemaText schema={latest.schema} />}
       {plain && <SavedSchema plain={plain} />}
+      {stored && !plain && (
+        <p className="muted wraps">{stored.subject} was saved for an earlier topic with this name, and is not used.</p>
+      )}
+      {canWrite && !stored && (
+        <p className="muted">
+          If the {part}s are Protobuf or Avro without a schema ID, set their .proto or .avsc file as the plain schema.
+        </p>
+      )}
       {canWrite && (
         <div className="bar wraps">
           {latest === undefined && (
@@ -72,7 +89,7 @@ function PartSchemas({ topic, part, registered, saved, onChange }: PartSchemasPr
               Register a {part} schema
             </Button>
           )}
-          <Button variant="default" onClick={() => setEdited(plain ?? { subject: latest?.subject ?? '' })}>
+          <Button variant="default" onClick={() => setEdited(stored ?? { subject: latest?.subject ?? '' })}>
             {plain === undefined ? 'Set a' : 'Change or remove the'} plain {part} schema
           </Button>
         </div>
@@ -85,6 +102,7 @@ function PartSchemas({ topic, part, registered, saved, onChange }: PartSchemasPr
           topic={topic}
           part={part}
           initial={edited}
+          isSaved={plain !== undefined}
           onSaved={onChange}
           onClose={() => setEdited(undefined)}
         />
@@ -99,7 +117,7 @@ function SavedSchema({ plain: { subject, version, message, framing } }: { readon
       <p className="muted wraps">
         {version === undefined ? 'The latest version' : `Version ${version}`} of {subject}, used without a schema ID
         {message !== undefined && ` as ${message}`}
-        {framing !== undefined && `, with the framing ${framing}`}
+        {(framing ?? 'none') !== 'none' && `, with the framing ${framing}`}
       </p>
       <Definition subject={subject} version={version} />
     </>

@@ -4,6 +4,7 @@ import { ApiError, type Bytes, parseJson } from '../api/request.ts';
 import { type RetryOptions, retrying } from '../api/retry.ts';
 import { checkSameTopic, describeTopic, type Partition } from '../api/topics.ts';
 import { count, counted } from '../format/numbers.ts';
+import { withinTopic } from '../format/offsets.ts';
 
 /** The default of `http.consume.max.records`. With small pages, the cost of each request would dominate. */
 const PAGE = 10_000;
@@ -132,7 +133,7 @@ async function offsetAfterDeletion(
 ): Promise<number> {
   if (failure instanceof ApiError && failure.error === 'OFFSET_OUT_OF_RANGE') {
     const { partitions } = await describeTopic(topic);
-    const earliest = partitions.find((each) => each.partition === partition)?.earliest ?? 0;
+    const earliest = withinTopic(new Map([[partition, offset]]), partitions).get(partition)!;
     if (earliest > offset) {
       return earliest;
     }

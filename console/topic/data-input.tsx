@@ -107,7 +107,7 @@ interface SchemaInputProps extends Pick<DataInputProps, 'label' | 'used'> {
 }
 
 function SchemaInput({ label, schema, used, onChange }: SchemaInputProps) {
-  const { subject = used?.subject, version, message = '', framing } = schema;
+  const { subject = used?.subject, version, message = '', framing, plain } = schema;
   // There is no preview until the message type is valid, so the format cannot come from it.
   const { data } = useLoaded(`schema ${version} ${subject}`, async (signal) =>
     subject === undefined ? undefined : readSchema(subject, version, signal),
@@ -125,7 +125,21 @@ function SchemaInput({ label, schema, used, onChange }: SchemaInputProps) {
           label={`Protobuf message type for the ${label.toLowerCase()}`}
           placeholder={used?.message ?? 'First message type in the schema'}
           value={message}
-          onChange={(event) => onChange({ subject, version, framing, message: event.currentTarget.value })}
+          onChange={(event) => onChange({ subject, version, framing, plain, message: event.currentTarget.value })}
+        />
+      )}
+      {schema.subject !== undefined && framing === undefined && (
+        <NativeSelect
+          label={`Schema ID of the ${label.toLowerCase()}`}
+          value={String(plain ?? '')}
+          onChange={({ currentTarget: { value } }) =>
+            onChange({ ...schema, plain: value === '' ? undefined : value === 'true' })
+          }
+          data={[
+            { value: '', label: 'As the topic has it' },
+            { value: 'false', label: 'With an ID' },
+            { value: 'true', label: 'Without an ID' },
+          ]}
         />
       )}
     </>

@@ -59,9 +59,15 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
         }
       }
 
-      save(`${topic}.${extension}`, parts);
+      if (found > 0) save(`${topic}.${extension}`, parts);
       const gapNote = gaps.length > 0 && `Messages were deleted before the export reached them: ${someOf(gaps)}.`;
-      const notes = [openTransactionNote('The export', partitions), gapNote, warning(), isGuarded && FORMULA_NOTE];
+      const notes = [
+        found === 0 && 'There are no records to export.',
+        openTransactionNote('The export', partitions),
+        gapNote,
+        warning(),
+        isGuarded && FORMULA_NOTE,
+      ];
       setNote(notes.filter(Boolean).join(' '));
     } catch (cause) {
       if (!signal.aborted && cause instanceof Error) setFailure(cause);

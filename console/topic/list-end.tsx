@@ -28,6 +28,7 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
           {counted(messages.length, 'message')} found, {isComplete ? 'all' : progress} searched
           {undecoded > 0 && `, but ${count(undecoded)} could not be decoded`}
           {skipped.length > 0 && `, ${skipped.length === 1 ? 'partition' : 'partitions'} ${skipped.join(', ')} skipped`}
+          {isLive && endNote !== undefined && ', up to an open transaction'}
           {isLive && '. Waiting for new matches.'}
         </span>
         {!isDone && <progress aria-label="Searched" max={Math.max(total ?? 0, 1)} value={total && searched} />}

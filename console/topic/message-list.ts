@@ -11,7 +11,7 @@ import {
 } from '../api/messages.ts';
 import { readPlainSchemas } from '../api/schemas.ts';
 import { describeTopic, type Partition, type TopicDetails } from '../api/topics.ts';
-import { firstOffset, formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts';
+import { firstOffset, formatOffsets, type Offsets, parseOffsets, withinTopic } from '../format/offsets.ts';
 import { followSearch, followTopic, type NewMessages } from './live-tail.ts';
 import { openTransactionNote } from './open-transactions.ts';
 
@@ -51,6 +51,8 @@ export interface ListState {
   /** The messages that were too large to list or search. */
   readonly oversized: readonly Oversized[];
   readonly failure: Error | undefined;
+  /** The log start offsets, as last seen. The list has no earlier messages. */
+  readonly start: Offsets;
   /** The last stable offsets at the time the list was loaded. Open transactions have their messages after them. */
   readonly end: Offsets | undefined;
   /** The partitions that were left out because they had no leader. */
@@ -71,6 +73,7 @@ const EMPTY: ListState = {
   hints: [],
   oversized: [],
   failure: undefined,
+  start: new Map(),
   end: undefined,
   skipped: [],
   endNote: undefined,
@@ -111,15 +114,46 @@ export class MessageList {
     return this.#open(true);
   }
 
-  /** Reloads the list if the topic has been recreated, or if the live tail would miss an added partition or schema. */
+  /** Follows the topic's offsets and partitions. Reloads the list if the topic or its plain schemas are other ones. */
   async keepUpWith({ topicId, partitions }: TopicDetails): Promise<void> {
     if (this.#loaded === undefined) return;
-    const hasGrown = this.#view.partition === undefined && partitions.length > this.#loaded.partitions;
-    if (topicId !== this.#loaded.topicId || (hasGrown && this.#wantsLive)) return this.#open(this.#wantsLive);
+    if (topicId !== this.#loaded.topicId) return this.#open(this.#wantsLive);
+    this.#adopt(partitions);
 
     const hasOtherSchemas = this.#unfollow !== undefined && (await this.#plainSchemas()) !== this.#loaded.schemas;
     // The list may have been closed meanwhile.
     if (hasOtherSchemas && this.#unfollow !== undefined) await this.#open(true);
+  }
+
+  /** Applies a moved start, a moved end and added partitions to the messages, the cursor and the live tail. */
+  #adopt(all: readonly Partition[]): void {
+    const loaded = this.#loaded!;
+    const { end: before, isLive, isLoading, messages } = this.#state;
+    // A first page that is still loading will replace the state.
+    if (before === undefined || (isLoading && this.#unfollow === undefined)) return;
+
+    const shown = all.filter(({ partition }) => partition === (this.#view.partition ?? partition));
+    const start = withinTopic(this.#state.start, shown, 0);
+    const end = withinTopic(before, shown, loaded.partitions);
+    // A list that begins at a time, or at `earliest`, has no offsets before its first page.
+    if (/^\d/.test(String(this.#next.offset))) {
+      this.#moveCursor(withinTopic(this.#offsetsOf(this.#next), shown, loaded.partitions));
+    }
+    this.#loaded = { ...loaded, partitions: Math.max(loaded.partitions, all.length) };
+
+    const exists = ({ partition, offset }: Oversized | Message): boolean => offset >= (start.get(partition) ?? 0);
+    this.#set({
+      start,
+      end,
+      ...(!messages.every(exists) && { messages: messages.filter(exists) }),
+      oversized: this.#state.oversized.filter(exists),
+      ...(shown.every(({ earliest, latest }) => earliest !== null && earliest === latest) && { more: false }),
+      ...(isLive && { endNote: openTransactionNote('This list', shown) }),
+    });
+
+    if (this.#unfollow === undefined || !isLive || formatOffsets(end) === formatOffsets(before)) return;
+    this.#unfollow();
+    this.#startTail(end);
   }
 
   async #plainSchemas(): Promise<string> {
@@ -147,11 +181,13 @@ export class MessageList {
         if (!signal.aborted) this.#set({ ...EMPTY, topicId, isLoading: false, skipped });
         return;
       }
+      const start = withinTopic(new Map(), shown, 0);
       this.#next = { order, partition, ...this.#start(end, shown[0]) };
       await this.#read(signal, {
         ...EMPTY,
         topicId,
         isLive,
+        start,
         end,
         skipped,
         endNote: openTransactionNote('This list', shown),
@@ -194,7 +230,7 @@ export class MessageList {
 
   #startTail(from: Offsets): void {
     const { search } = this.#view;
-    const onFailure = (sentence: string): void => this.#set({ isLive: false, failure: new Error(sentence) });
+    const onFailure = (sentence: string): void => void this.#recover(new Error(sentence));
     const options = { topic: this.#topic, from, max: MAX_LIVE_MESSAGES, onFailure };
     if (search === '') {
       const onOversized = (skipped: Oversized): void => this.#set({ oversized: withOversized(this.#state, [skipped]) });
@@ -205,8 +241,20 @@ export class MessageList {
     const onPage = (page: Page): void => {
       this.#set(progressAfter(this.#topic, this.#state, page));
       this.#add({ messages: page.messages.toReversed(), skippedTo: undefined });
+      this.#set({ end: this.#offsetsOf(page.next) });
     };
     this.#unfollow = followSearch({ ...options, search, onPage });
+  }
+
+  /** A live tail fails if records are deleted before it has read them. It then continues after them. */
+  async #recover(failure: Error): Promise<void> {
+    const failed = this.#unfollow;
+    const details = await describeTopic(this.#topic).catch(() => undefined);
+    if (details !== undefined && details.topicId === this.#loaded?.topicId && failed === this.#unfollow) {
+      this.#adopt(details.partitions);
+    }
+    // The tail may have been restarted or closed meanwhile.
+    if (failed === this.#unfollow) this.#set({ isLive: false, failure });
   }
 
   #start(end: Offsets, shown: Partition | undefined): Pick<Position, 'offset' | 'since'> {
@@ -272,8 +320,7 @@ export class MessageList {
     // A page that is still loading would move the cursor past the dropped messages again.
     if (this.#state.isLoading) this.pause();
 
-    const { partition, offset } = this.#next;
-    const below = partition === undefined ? parseOffsets(String(offset)) : new Map([[partition, Number(offset)]]);
+    const below = this.#offsetsOf(this.#next);
     let { searched } = this.#state;
     for (const [of, end] of offsets) {
       // These offsets will be searched again.
@@ -281,7 +328,16 @@ export class MessageList {
       below.set(of, end);
     }
     this.#set({ searched: Math.max(0, searched) });
-    this.#next = { ...this.#next, offset: partition === undefined ? formatOffsets(below) : below.get(partition)! };
+    this.#moveCursor(below);
+  }
+
+  #offsetsOf({ partition, offset }: Position): Map<number, number> {
+    return partition === undefined ? parseOffsets(String(offset)) : new Map([[partition, Number(offset)]]);
+  }
+
+  #moveCursor(offsets: Offsets): void {
+    const { partition } = this.#next;
+    this.#next = { ...this.#next, offset: partition === undefined ? formatOffsets(offsets) : offsets.get(partition)! };
   }
 
   #fail(failure: unknown, signal: AbortSignal): void {

@@ -2,6 +2,7 @@
 import { Button } from '@mantine/core';
 import { type ReactNode, useEffect, useLayoutEffect, useMemo, useSyncExternalStore } from 'react';
 import { someOf } from '../../src/common/text/wording.ts';
+import { plainSchemaHint } from '../../src/services/records/search/plain-schema-hint.ts';
 import { idOf, type Message, type Oversized } from '../api/messages.ts';
 import type { TopicDetails } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
@@ -41,7 +42,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
   useEffect(() => void (details && list.keepUpWith(details)), [list, details]);
 
   const { messages, failure } = state;
-  const selected = useOpenMessage(topic, state.topicId, messages);
+  const selected = useOpenMessage(topic, state.topicId, messages, state.start);
   const [keys, values] = useMemo(
     () => [areBinary(messages.map(({ key }) => key)), areBinary(messages.map(({ value }) => value))],
     [messages],
@@ -75,7 +76,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
       </Toolbar>
       {state.endNote !== undefined && !state.isLive && <Warning>{state.endNote}</Warning>}
       {state.hints.map((hint) => (
-        <Warning key={hint}>{hint}</Warning>
+        <Warning key={hint}>{hint === plainSchemaHint(topic) ? <BinaryHint topic={topic} /> : hint}</Warning>
       ))}
       <Undecoded topic={topic} state={state} binary={binary} />
       <TooLarge topic={topic} messages={state.oversized} />
@@ -117,6 +118,16 @@ function Warning({ children }: { readonly children: ReactNode }) {
   );
 }
 
+/** Replaces the broker's hint, which names a command. */
+function BinaryHint({ topic }: { readonly topic: string }) {
+  return (
+    <>
+      Binary values without a schema ID were searched only as bytes. If they are Protobuf or Avro,{' '}
+      <a href={href(['topics', topic, 'schemas'])}>set their schema</a>.
+    </>
+  );
+}
+
 interface UndecodedProps {
   readonly topic: string;
   readonly state: ListState;
@@ -136,7 +147,7 @@ function Undecoded({ topic, state, binary }: UndecodedProps) {
       </Warning>
     );
   }
-  if (!canWrite || !(binary.values || binary.keys)) return null;
+  if (!canWrite || state.hints.includes(plainSchemaHint(topic)) || !(binary.values || binary.keys)) return null;
   return (
     <p className="muted list-note">
       If the binary {binary.values ? 'values' : 'keys'} are Protobuf or Avro, <a href={schemas}>set their schema</a> to

@@ -155,6 +155,7 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
           onChange={setValue}
           hasFocus
         />
+        {loaded.failure !== undefined && <p className="note">{loaded.failure.message.replace(/^the/, 'The')}</p>}
         {preview?.isDenied && <p className="note">You may not read the schemas, so text is sent as it is.</p>}
         <fieldset className="headers">
           <legend>Headers</legend>

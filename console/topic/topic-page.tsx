@@ -61,6 +61,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
   // Refresh after a failure too, because some partitions may have been emptied.
   const empty = (confirmation: Confirmation) =>
     emptyTopic(name, confirmation).finally(() => 'plan' in confirmation && refresh());
+  const hasOpenTransaction = topic?.partitions.some(({ lastStable, latest }) => lastStable !== latest);
   const title = (
     <PageTitle title={name}>
       <a className="parent" href={href(['topics'])}>
@@ -120,7 +121,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           {topic !== undefined && <Partitions key={topic.topicId} topic={topic} onChanged={reload} />}
         </Tabs.Panel>
         <Tabs.Panel value="schemas">
-          <TopicSchemas topic={name} />
+          {topic !== undefined && <TopicSchemas topic={name} topicId={topic.topicId} />}
         </Tabs.Panel>
         <Tabs.Panel value="configs">
           {topic !== undefined && <Configs key={topic.topicId} owner={pathOf(name)} name={name} />}
@@ -141,7 +142,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           isDangerous
           send={empty}
           details={() => <QueueTopicWarning topic={name} />}
-          onApplied={() => notify(`Emptied ${name}`)}
+          onApplied={() => notify(hasOpenTransaction ? `Emptied ${name} up to an open transaction` : `Emptied ${name}`)}
           onClose={() => setAsked(undefined)}
         />
       )}
@@ -150,11 +151,11 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
   );
 }
 
-/** The registry keeps a plain schema by the topic's name, so it would also apply to a new topic with that name. */
+/** A plain schema without a topic ID would also apply to a new topic with this name. */
 function DeleteTopic({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
   const { data: saved = {} } = useLoaded(`plain schemas of ${name}`, (signal) => readPlainSchemas(name, signal));
   const [removesSchemas, setRemovesSchemas] = useState(true);
-  const scopes = Object.keys(saved);
+  const scopes = Object.keys(saved).filter((scope) => saved[scope]!.topicId === undefined);
   const finish = async (): Promise<void> => {
     await Promise.all(scopes.map((scope) => removesSchemas && setPlainSchema(scope, null))).catch((cause: Error) =>
       notify(`The plain schema was not removed: ${cause.message}`),

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import * as registry from '../../console/api/schemas.ts';
 import { type DiffLine, diffLines, folded } from '../../console/format/diff.ts';
+import { inImportOrder } from '../../console/format/schema-files.ts';
 import { formatReferences, parseReferences, topicOf } from '../../console/format/schemas.ts';
 import { reasonsOf } from '../../src/services/schema-registry/reasons.ts';
 import { sharedHttp } from '../services/http/support.ts';
@@ -69,3 +70,15 @@ test.each(['orders-value', 'a/b', '.'])(
     expect(await registry.listLatest()).toContainEqual(expect.objectContaining({ subject, version: 2 }));
   },
 );
+
+test('chosen files get the names of their imports, and must have one main file', () => {
+  const order = { name: 'ORDER.PROTO', text: 'import "shop/money.proto"; import "google/protobuf/any.proto";' };
+  const money = { name: 'money.proto', text: '' };
+
+  expect(inImportOrder([order, money])).toMatchObject([
+    { name: 'shop/money.proto', schemaType: 'PROTOBUF', imports: [] },
+    { name: 'ORDER.PROTO', imports: ['shop/money.proto'] },
+  ]);
+  expect(() => inImportOrder([money, { name: 'a.avsc', text: '"int"' }])).toThrow('Choose one');
+  expect(() => inImportOrder([{ name: 'a.txt', text: '' }])).toThrow('a.txt is not a .proto or .avsc file');
+});

@@ -106,7 +106,6 @@ test("the topic's consumers can read what the console sends, until the topic is 
     await click(page, 'Save');
     await page.getByRole('button', { name: 'Set a plain key schema' }).waitFor();
     await click(page, 'Delete');
-    await page.getByRole('switch', { name: 'Also remove its plain schema' }).waitFor();
     await click(page, 'Delete topic');
     await page.getByText('Deleted payments').waitFor();
 
@@ -118,5 +117,42 @@ test("the topic's consumers can read what the console sends, until the topic is 
     await field(page, 'Value').fill('hi');
     await click(page, 'Send');
     await page.getByRole('cell', { name: 'hi', exact: true }).waitFor();
+  });
+});
+
+test('a new user chooses a .proto file with its import, and is stopped at the wrong message type', async () => {
+  await post(`${broker.url}/topics`, { name: 'refunds' });
+  await post(`${broker.url}/produce`, { topic: 'refunds', value: '\n\x01a\x12\x02\x08\x07' });
+  const file = (name: string, text: string) => ({
+    name,
+    mimeType: 'text/plain',
+    buffer: Buffer.from(`\ufeffsyntax = "proto3";\r\n${text}`),
+  });
+  const types = 'message Key { string id = 1; } message Refund { string id = 1; Money sum = 2; }';
+  const files = [
+    file('REFUND.PROTO', `import "shop/money.proto"; ${types}`),
+    file('money.proto', 'message Money { int32 cents = 1; }'),
+  ];
+
+  const work = async (page: Page) => {
+    await page.getByRole('link', { name: 'set their schema' }).click();
+    await page.getByRole('button', { name: 'Set a plain value schema' }).waitFor();
+    await seriousOn(page, 'the schemas of a binary topic');
+    await click(page, 'Set a plain value schema');
+    assert.ok(await page.getByRole('button', { name: 'Save', exact: true }).isDisabled());
+
+    await field(page, 'Schema files').setInputFiles(files);
+    await field(page, 'Protobuf message type').fill('Key');
+    await click(page, 'Save');
+    await page.getByText('have fields that Key lacks, and fit Refund').waitFor();
+    await page.getByRole('switch', { name: 'Save it anyway' }).waitFor();
+    await seriousOn(page, 'a plain schema that the records contradict');
+
+    await save(page, 'Refund');
+    await page.goto(`${broker.url}/#/topics/refunds`);
+    await page.getByRole('row', { name: /"cents":7/ }).waitFor();
+  };
+  await onPage(`${broker.url}/#/topics/refunds?search=cents`, work, {
+    permits: (fault) => /status of 422/.test(fault),
   });
 });
