@@ -134,7 +134,7 @@ export async function produce(topic: string, message: NewMessage, partitioner?: 
   const key = earlierKey ?? newKey();
   const unknownOutcome = (reason: string): Error => {
     unconfirmedKeys.set(text, key);
-    const advice = 'The message may have been written. Send it again unchanged, so that the broker can recognize it.';
+    const advice = 'The record may have been written. Send it again unchanged, so that the broker can recognize it.';
     return new Error(`${reason.replace(/[^.?]$/, '$&.')} ${advice}`);
   };
 
@@ -151,7 +151,7 @@ export async function produce(topic: string, message: NewMessage, partitioner?: 
   const earliest = partitions.find(({ partition }) => partition === written.partition)?.earliest ?? 0;
   if (written.offset !== undefined && written.offset < earliest) {
     throw new Error(
-      `The first attempt was written at offset ${written.offset}, and has since been deleted. Send again to write a new message.`,
+      `The first attempt was written at offset ${written.offset}, and has since been deleted. Send again to write a new record.`,
     );
   }
   return { ...written, mayBeDuplicate: earlierKey !== undefined && !isRecognized };

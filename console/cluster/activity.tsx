@@ -10,7 +10,7 @@ import { type Figure, timelineOf } from './timeline.ts';
 const REFRESH_MS = 10_000;
 
 const PLOTS: readonly (PlotLook & { readonly figure: Figure })[] = [
-  { figure: 'messagesIn', title: 'Messages in', format: perSecond, summary: 'sum' },
+  { figure: 'messagesIn', title: 'Records in', format: perSecond, summary: 'sum' },
   { figure: 'bytesIn', title: 'Bytes in', format: bytesPerSecond, summary: 'sum', isBytes: true },
   { figure: 'bytesOut', title: 'Bytes out', format: bytesPerSecond, summary: 'sum', isBytes: true },
   { figure: 'produceMs', title: 'Produce time, p99', format: milliseconds, summary: 'highest' },

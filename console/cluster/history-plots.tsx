@@ -20,7 +20,7 @@ const OF_GROUP: readonly Look<'lag' | 'inPerSecond' | 'outPerSecond'>[] = [
 ];
 
 const OF_TOPIC: readonly Look<'messagesIn' | 'bytesIn' | 'bytesOut'>[] = [
-  { title: 'Messages in', figures: ['messagesIn'], format: perSecond, summary: 'sum' },
+  { title: 'Records in', figures: ['messagesIn'], format: perSecond, summary: 'sum' },
   { title: 'Bytes', figures: ['bytesIn', 'bytesOut'], format: bytesPerSecond, summary: ['in', 'out'], isBytes: true },
 ];
 

@@ -24,5 +24,5 @@ export function LagTrend({ group, lag, timeLagMs, outlook }: Pick<Group, 'group'
   const isIdle = useFindings({ group }).some(({ code }) => RECEIVES_NOTHING.includes(code)) && lag === 0;
   const parts = [timeLagMs && `${age(timeLagMs)} behind`, outlook].filter(Boolean);
   const tone = lag === 0 ? 'muted' : outlook === FALLING_BEHIND ? 'note' : '';
-  return <span className={`lag-trend ${tone}`}>{isIdle ? 'not receiving messages' : parts.join(', ')}</span>;
+  return <span className={`lag-trend ${tone}`}>{isIdle ? 'not receiving records' : parts.join(', ')}</span>;
 }

@@ -103,7 +103,7 @@ export function ResetOffsets({ group, members, topics: seen, note, onClose, onDo
             // No option is selected by default, so that pressing Enter cannot accidentally rewind the group's
             // offsets.
             { value: '', label: 'Choose…', disabled: true },
-            { value: 'earliest', label: 'The first message' },
+            { value: 'earliest', label: 'The first record' },
             { value: 'latest', label: 'The end' },
             { value: 'time', label: 'A time' },
             { value: 'last', label: 'The last N offsets' },

@@ -54,7 +54,7 @@ function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProp
   if (attempts === null) return <p className="muted">You are not authorized to view the settings of this queue.</p>;
   return (
     <div className="hint">
-      <p>A message that is rejected, or fails {attempts} times, is discarded.</p>
+      <p>A record that is rejected, or fails {attempts} times, is discarded.</p>
       {canWrite && (
         <Button variant="default" onClick={() => setTopic(`dlq.${name.replace(/[^\w.-]/g, '-')}`)}>
           Keep dead letters
@@ -203,7 +203,7 @@ const columns: Column<DeadLetter>[] = [
     ),
   },
   {
-    title: 'Message',
+    title: 'Record',
     isMinor: true,
     cell: ({ topic, partition, offset }) => <MessageLink topic={topic} partition={partition} offset={offset} />,
   },

@@ -40,7 +40,7 @@ export function QueueActions({ queue, onChange }: QueueActionsProps) {
           group={name}
           members={workers.length}
           topics={topics.filter((topic) => !topic.startsWith(RETRY_TOPIC_PREFIX))}
-          note="Every message from the new offsets on is delivered again. Retries that are already scheduled still run."
+          note="Every record from the new offsets on is delivered again. Retries that are already scheduled still run."
           onClose={close}
           onDone={onChange}
         />

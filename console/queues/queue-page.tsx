@@ -49,7 +49,7 @@ export function QueuePage({ name }: { readonly name: string }) {
           )}
           {queue.deleted !== undefined && (
             <p className="alarm problem" role="status">
-              <strong>Retention has deleted {counted(queue.deleted, 'unfinished message')}.</strong> Raise or remove the
+              <strong>Retention has deleted {counted(queue.deleted, 'unfinished record')}.</strong> Raise or remove the
               retention limits of the queue's topics.
             </p>
           )}
@@ -176,7 +176,7 @@ type Often = Queue['deliveredOften'][number];
 
 function oftenColumns({ attempts }: Queue): Column<Often>[] {
   return [
-    { title: 'Message', cell: (message) => <MessageLink {...message} /> },
+    { title: 'Record', cell: (message) => <MessageLink {...message} /> },
     {
       title: 'Attempts',
       cell: ({ deliveryCount }) => (

@@ -32,7 +32,7 @@ export function QueuesPage() {
         <div className="first">
           <h2>There are no queues yet</h2>
           <p className="muted">
-            A queue delivers each message in a topic to one worker. It appears here with its first job or worker.
+            A queue delivers each record in a topic to one worker. It appears here with its first job or worker.
           </p>
           <pre className="sample">{FIRST_WORKER}</pre>
           <p className="muted">Kafka's share consumers and curl can be workers, too.</p>

@@ -109,8 +109,8 @@ export async function allMatches(topic: string, view: Selection): Promise<Matche
 
 export function undecodedNote(undecoded: number, first: FirstUndecoded, consequence = ''): string | undefined {
   if (undecoded === 0) return undefined;
-  const reason = first === undefined ? '' : ` In message ${idOf(first)}, ${first.detail.replace(/\.$/, '')}.`;
-  return `${counted(undecoded, 'message')} could not be decoded${consequence}.${reason}`;
+  const reason = first === undefined ? '' : ` In record ${idOf(first)}, ${first.detail.replace(/\.$/, '')}.`;
+  return `${counted(undecoded, 'record')} could not be decoded${consequence}.${reason}`;
 }
 
 /** Fails if the partition ends too early, because a new leader's high watermark can briefly lag behind the old one's. */

@@ -31,7 +31,7 @@ export function ColumnPicker({ messages }: { readonly messages: readonly Message
   return (
     <div className="column-picker">
       {paths.size === 0 ? (
-        <p className="muted">These messages have no JSON fields to show as columns.</p>
+        <p className="muted">These records have no JSON fields to show as columns.</p>
       ) : (
         <Checks
           legend="Show these fields instead of the whole value"

@@ -136,7 +136,7 @@ export class Copier {
 
   #onRejected(message: Message, reason: string, { skipsRejected }: CopyOptions): void {
     if (!skipsRejected) {
-      const advice = 'Keep this dialog open. Fix the cause or turn on “Skip rejected messages”, then send the rest.';
+      const advice = 'Keep this dialog open. Fix the cause or turn on “Skip rejected records”, then send the rest.';
       throw new CopyError(message, `The topic rejected it: ${reason.replace(/\.$/, '')}. ${advice}`);
     }
     this.skipped.add(idOf(message));

@@ -47,7 +47,7 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
         if (deleted !== undefined) {
           gaps.push(deleted);
         }
-        setProgress(`Exporting: ${counted(found, 'message')}, ${percent}%`);
+        setProgress(`Exporting: ${counted(found, 'record')}, ${percent}%`);
       };
 
       if (extension === 'jsonl') {
@@ -60,7 +60,7 @@ export function Download({ topic, view, isEmpty }: DownloadProps) {
       }
 
       if (found > 0) save(`${topic}.${extension}`, parts);
-      const gapNote = gaps.length > 0 && `Messages were deleted before the export reached them: ${someOf(gaps)}.`;
+      const gapNote = gaps.length > 0 && `Records were deleted before the export reached them: ${someOf(gaps)}.`;
       const notes = [
         found === 0 && 'There are no records to export.',
         openTransactionNote('The export', partitions),

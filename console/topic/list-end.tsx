@@ -25,7 +25,7 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
     return (
       <div className="list-end">
         <span role={isLoading ? undefined : 'status'}>
-          {counted(messages.length, 'message')} found, {isComplete ? 'all' : progress} searched
+          {counted(messages.length, 'record')} found, {isComplete ? 'all' : progress} searched
           {undecoded > 0 && `, but ${count(undecoded)} could not be decoded`}
           {skipped.length > 0 && `, ${skipped.length === 1 ? 'partition' : 'partitions'} ${skipped.join(', ')} skipped`}
           {isLive && endNote !== undefined && ', up to an open transaction'}
@@ -56,16 +56,16 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
     );
   }
   if (isLoading) return <div className="list-end late">{<Loader size="sm" aria-label="Loading" />}</div>;
-  const empty = skipped.length > 0 ? 'No messages in the other partitions.' : 'No messages here yet.';
-  const none = (view.since ?? view.until) === undefined ? empty : 'No messages in this time range.';
+  const empty = skipped.length > 0 ? 'No records in the other partitions.' : 'No records here yet.';
+  const none = (view.since ?? view.until) === undefined ? empty : 'No records in this time range.';
   if (messages.length === 0 && oversized.length === 0 && (isLive || !more)) {
-    return <p className="empty">{isLive ? 'Waiting for new messages.' : none}</p>;
+    return <p className="empty">{isLive ? 'Waiting for new records.' : none}</p>;
   }
   if (!more) return null;
   return (
     <div className="list-end">
       <Button variant="default" onClick={onMore}>
-        {view.order === 'newest' ? 'Older messages' : 'Newer messages'}
+        {view.order === 'newest' ? 'Older records' : 'Newer records'}
       </Button>
     </div>
   );

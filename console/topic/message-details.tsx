@@ -43,7 +43,7 @@ export function MessageDetails({ message, binary, onPrevious, onNext, onSendAgai
     return () => removeEventListener('keydown', onKey);
   }, [onClose]);
   return (
-    <aside className="details" aria-label={`Message ${partition}:${offset}`}>
+    <aside className="details" aria-label={`Record ${partition}:${offset}`}>
       <header>
         <h2>Offset {count(offset)}</h2>
         {canWrite && (
@@ -51,13 +51,13 @@ export function MessageDetails({ message, binary, onPrevious, onNext, onSendAgai
             Send again
           </Button>
         )}
-        <ActionIcon aria-label="Previous message" disabled={onPrevious === undefined} onClick={onPrevious}>
+        <ActionIcon aria-label="Previous record" disabled={onPrevious === undefined} onClick={onPrevious}>
           {upIcon}
         </ActionIcon>
-        <ActionIcon aria-label="Next message" disabled={onNext === undefined} onClick={onNext}>
+        <ActionIcon aria-label="Next record" disabled={onNext === undefined} onClick={onNext}>
           {downIcon}
         </ActionIcon>
-        <ActionIcon ref={closeButton} aria-label="Close the message" onClick={onClose}>
+        <ActionIcon ref={closeButton} aria-label="Close the record" onClick={onClose}>
           {closeIcon}
         </ActionIcon>
       </header>

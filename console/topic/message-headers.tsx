@@ -29,7 +29,7 @@ export function MessageHeaders({ message }: { readonly message: Message }) {
       </header>
       {topic && partition !== undefined && offset !== undefined && (
         <p className="origin">
-          Original message: <MessageLink topic={topic} partition={partition} offset={offset} />
+          Original record: <MessageLink topic={topic} partition={partition} offset={offset} />
         </p>
       )}
       <dl>

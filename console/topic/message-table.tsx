@@ -37,7 +37,7 @@ export function MessageTable({ messages, search, binary, selected, onSelect, fre
           {counted(fresh, 'new offset')}
         </Button>
       )}
-      <table className="table message-table" aria-label="Messages">
+      <table className="table message-table" aria-label="Records">
         <thead>
           <tr>
             <th className="time">Time</th>

@@ -161,7 +161,7 @@ function TooLarge({ topic, messages }: { readonly topic: string; readonly messag
   if (first === undefined) return null;
   return (
     <Warning>
-      Too large to list or search (partition:offset): {someOf(messages.map(idOf))}. To read such a message, run{' '}
+      Too large to list or search (partition:offset): {someOf(messages.map(idOf))}. To read such a record, run{' '}
       <code>{`samsa consume ${topic} -p ${first.partition} -o ${first.offset} -c 1`}</code>.
     </Warning>
   );

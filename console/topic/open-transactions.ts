@@ -14,5 +14,5 @@ export function openTransactionNote(subject: string, partitions: readonly Partit
   if (ends.length === 0) {
     return undefined;
   }
-  return `${subject} ends at ${someOf(ends, 3)}, where a transaction was still open. Later messages can be read once it commits or aborts.`;
+  return `${subject} ends at ${someOf(ends, 3)}, where a transaction was still open. Later records can be read once it commits or aborts.`;
 }

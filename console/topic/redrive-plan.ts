@@ -28,11 +28,11 @@ export async function countMatches(topic: string, view: View, signal: AbortSigna
       ids.push(idOf(message));
       countOrigins(message, returning);
     }
-    report(`Counting: ${counted(ids.length, 'message')}, ${percent}%`);
+    report(`Counting: ${counted(ids.length, 'record')}, ${percent}%`);
   }
   const total = ids.length;
   report(
-    `${counted(total, 'message')} found. Copies have the same keys, values and headers, and the messages also stay in ${topic}.`,
+    `${counted(total, 'record')} found. Copies have the same keys, values and headers, and the records also stay in ${topic}.`,
   );
 
   // Headers that name the source topic are left over from an earlier redrive.

@@ -70,7 +70,7 @@ export class RedriveRun {
       this.#sending = undefined;
     }
 
-    const sentence = `Sent ${counted(this.#copier.sent.size, 'message')} to ${choices.target}`;
+    const sentence = `Sent ${counted(this.#copier.sent.size, 'record')} to ${choices.target}`;
     return { sentence, warnings: [...this.#omissions(), ...this.#duplicates()] };
   }
 
@@ -83,7 +83,7 @@ export class RedriveRun {
     const { history, omitted } = options;
     const { sent } = this.#copier;
     const messages = page.filter((message) => !omitted.has(idOf(message)));
-    if (history.isOutdated) throw planChanged(`Another tab has sent messages to ${options.target} in the meantime.`);
+    if (history.isOutdated) throw planChanged(`Another tab has sent records to ${options.target} in the meantime.`);
 
     // Save before sending too, because the page may be closed at any moment.
     history.save([], messages.length, options.placement);
@@ -98,7 +98,7 @@ export class RedriveRun {
   }
 
   get #progress(): string {
-    return `${count(this.#copier.sent.size)} of ${counted(this.#matches.total - this.#omitted, 'message')}`;
+    return `${count(this.#copier.sent.size)} of ${counted(this.#matches.total - this.#omitted, 'record')}`;
   }
 
   #stopReport(cause: unknown): string {
@@ -119,12 +119,12 @@ export class RedriveRun {
     const ids = someOf(skipped, MAX_LISTED_IDS);
     return skipped.size === 0
       ? []
-      : [`Skipped ${counted(skipped.size, 'rejected message')} (partition:offset): ${ids}.`];
+      : [`Skipped ${counted(skipped.size, 'rejected record')} (partition:offset): ${ids}.`];
   }
 
   #duplicates(): string[] {
     const { size } = this.#copier.possibleDuplicates;
     const reason = 'a request was repeated, and the broker had not received it or had forgotten it';
-    return size === 0 ? [] : [`Up to ${counted(size, 'message')} may have been written twice: ${reason}.`];
+    return size === 0 ? [] : [`Up to ${counted(size, 'record')} may have been written twice: ${reason}.`];
   }
 }

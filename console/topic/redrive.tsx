@@ -63,7 +63,7 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
   const isLocked = hasStarted || (run?.isSending ?? false);
   const remaining = run?.remaining(omitted.size) ?? 0;
   const isRest = hasStarted || omitted.size > 0;
-  const action = run === undefined ? 'Send' : `Send ${isRest ? 'the remaining ' : ''}${counted(remaining, 'message')}`;
+  const action = run === undefined ? 'Send' : `Send ${isRest ? 'the remaining ' : ''}${counted(remaining, 'record')}`;
   return (
     <Modal opened onClose={cancel} title="Send to a topic">
       <Form
@@ -77,7 +77,7 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
         {matches?.endNote !== undefined && <p>{matches.endNote}</p>}
         {matches?.searchNote !== undefined && <p>{matches.searchNote}</p>}
         {origins.length > 1 && (
-          <p>They came from {origins.length} topics. Search for a topic’s name to send only its messages.</p>
+          <p>They came from {origins.length} topics. Search for a topic’s name to send only its records.</p>
         )}
         <NativeSelect
           label="Topic"
@@ -95,14 +95,14 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
           data={placements}
         />
         <Switch
-          label="Skip rejected messages"
+          label="Skip rejected records"
           checked={skipsRejected}
           onChange={(event) => setSkipsRejected(event.currentTarget.checked)}
         />
         {earlier !== undefined && earlier.sent.size > 0 && (
           <>
             <p className="note">
-              This browser has already sent {count(earlier.sent.size)} of these messages to {target}.
+              This browser has already sent {count(earlier.sent.size)} of these records to {target}.
             </p>
             <Switch
               label="Send them again, as duplicates"
@@ -114,7 +114,7 @@ export function Redrive({ topic, view, onClose }: RedriveProps) {
         )}
         {earlier !== undefined && earlier.history.unconfirmed > 0 && (
           <p className="note">
-            An earlier redrive was interrupted. Up to {counted(earlier.history.unconfirmed, 'message')} may have been
+            An earlier redrive was interrupted. Up to {counted(earlier.history.unconfirmed, 'record')} may have been
             written without a confirmation, and would be duplicated.
           </p>
         )}

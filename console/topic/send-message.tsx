@@ -124,7 +124,7 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
   const edit = (id: number, change: Partial<Header>): void =>
     setHeaders(headers.map((header) => (header.id === id ? { ...header, ...change } : header)));
   return (
-    <DraftModal onClose={onClose} size="lg" title={original === undefined ? 'Send a message' : 'Send again'}>
+    <DraftModal onClose={onClose} size="lg" title={original === undefined ? 'Send a record' : 'Send again'}>
       <Form action="Send" isDisabled={!resend.isReady} onSubmit={send} onClose={onClose}>
         {original !== undefined && (
           <NativeSelect
@@ -196,10 +196,10 @@ export function SendMessage({ topic, original, onClose, onSent }: SendMessagePro
           ]}
         />
         {preview?.partition !== undefined && (
-          <p className="muted">The message will go to partition {preview.partition}.</p>
+          <p className="muted">The record will go to partition {preview.partition}.</p>
         )}
         {resend.wasSent && (
-          <p className="note">This browser has already sent this message to {target}. Another copy is a duplicate.</p>
+          <p className="note">This browser has already sent this record to {target}. Another copy is a duplicate.</p>
         )}
       </Form>
     </DraftModal>

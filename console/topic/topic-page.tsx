@@ -92,7 +92,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
             <OpenButton isDangerous onClick={() => setAsked('delete')}>
               Delete
             </OpenButton>
-            <Button onClick={() => setDraft('new')}>Send message</Button>
+            <Button onClick={() => setDraft('new')}>Send record</Button>
           </div>
         )}
       </div>
@@ -101,7 +101,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
       {/* The tabs of a deleted topic stay mounted, so that an open dialog keeps its input and can report the deletion. */}
       <Tabs value={tab} onChange={openTab} keepMounted={false} {...(isGone && { display: 'none' })}>
         <Tabs.List>
-          <Tabs.Tab value="messages">Messages</Tabs.Tab>
+          <Tabs.Tab value="messages">Records</Tabs.Tab>
           <Tabs.Tab value="traffic">Traffic</Tabs.Tab>
           <Tabs.Tab value="groups">Groups</Tabs.Tab>
           <Tabs.Tab value="partitions">Partitions</Tabs.Tab>
@@ -138,7 +138,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
       {asked === 'empty' && (
         <PlanDialog
           title={`Empty ${name}?`}
-          verb="Delete all messages"
+          verb="Delete all records"
           isDangerous
           send={empty}
           details={() => <QueueTopicWarning topic={name} />}
@@ -192,7 +192,7 @@ function factsOf(topic: TopicDetails, findings: readonly ApplicationFinding[]): 
   }, 0);
   const offsets = allOffsets(topic);
   const ofThem = hidden === 0 ? '' : `, ${count(hidden)} of them hidden by an open transaction`;
-  return `${topic.offline > 0 ? 'At least ' : ''}${counted(offsets, offsets === 0 ? 'message' : 'offset')} in ${counted(topic.partitions.length, 'partition')}${ofThem}`;
+  return `${topic.offline > 0 ? 'At least ' : ''}${counted(offsets, offsets === 0 ? 'record' : 'offset')} in ${counted(topic.partitions.length, 'partition')}${ofThem}`;
 }
 
 function allOffsets({ partitions }: TopicDetails): number {

@@ -58,7 +58,7 @@ export function useOpenMessage(
     const open = async (): Promise<void> => {
       const message = await readMessage(topic, id, controller.signal);
       if (message !== undefined) return setRead({ topicId, message });
-      notify(`Message ${id} not found`);
+      notify(`Record ${id} not found`);
       closeMessage();
     };
     // Ignore the error, because the message list already reports read failures.

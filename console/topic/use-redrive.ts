@@ -58,7 +58,7 @@ async function inOneTab<Result>(name: string, work: () => Promise<Result>): Prom
   if (!isSecureContext) return work();
   return navigator.locks.request(name, { ifAvailable: true }, (lock) => {
     if (lock === null) {
-      throw new Error('Another tab is sending messages between these topics. Wait until it has finished.');
+      throw new Error('Another tab is sending records between these topics. Wait until it has finished.');
     }
     return work();
   });

@@ -23,7 +23,7 @@ export function useResend(original: Message | undefined, targetId: string | unde
     async recorded<Result>(send: () => Promise<Result>): Promise<Result> {
       if (isSent() && !wasSent) {
         setRefusals(refusals + 1);
-        throw new Error('Another tab has sent this message in the meantime, so it was not sent again.');
+        throw new Error('Another tab has sent this record in the meantime, so it was not sent again.');
       }
       const result = await send();
       if (original !== undefined) read()?.save([original]);

@@ -28,11 +28,11 @@ export function FirstMessage() {
   const address = broker?.listeners[0]?.address;
   return (
     <div className="first">
-      <h2>{canWrite && !isLimited ? 'Send your first message' : none}</h2>
+      <h2>{canWrite && !isLimited ? 'Send your first record' : none}</h2>
       {canWrite && (
         <Form action="Create topic and send" onSubmit={send}>
           <TopicName label="Topic" name={topic} onChange={setTopic} />
-          <TextInput label="Message" value={value} onChange={(event) => setValue(event.currentTarget.value)} />
+          <TextInput label="Record" value={value} onChange={(event) => setValue(event.currentTarget.value)} />
         </Form>
       )}
       <p className="muted">

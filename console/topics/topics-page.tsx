@@ -59,7 +59,7 @@ export function TopicsPage() {
             empty="No matching topics."
           />
           <p className="muted footnote">
-            Each message has an offset. So does each transaction marker, and each message that compaction has removed.
+            Each record has an offset. So does each transaction marker, and each record that compaction has removed.
           </p>
         </>
       )}
@@ -104,7 +104,7 @@ const columns: Column<Topic>[] = [
     cell: ({ bytes: size }) => (size === null ? '–' : bytes(size)),
   },
   {
-    title: 'Messages/s',
+    title: 'Records/s',
     isNumber: true,
     isMinor: true,
     by: ({ messagesPerSecond }) => messagesPerSecond,

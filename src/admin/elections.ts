@@ -6,7 +6,7 @@ import { electLeaders } from './partitions.ts';
 import { type ChosenPartition, matchPartitions, type PartitionChoice } from './topic-patterns.ts';
 
 const UNCLEAN_LOSS =
-  'An unclean election loses the acknowledged messages that the new leader lacks, even if the old leader returns. ' +
+  'An unclean election loses the acknowledged records that the new leader lacks, even if the old leader returns. ' +
   'If the in-sync brokers can be restarted, restart them instead.';
 
 type ElectionKind = Parameters<typeof electLeaders>[1];

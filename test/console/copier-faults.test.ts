@@ -61,7 +61,7 @@ test('following the advice writes every valid message once and in order, and onl
       if (failure === undefined) break;
 
       // Only the user and a rejected message may stop the copier. It retries everything else by itself.
-      const advisesSkipping = !skipsRejected && failure.message.includes('Skip rejected messages');
+      const advisesSkipping = !skipsRejected && failure.message.includes('Skip rejected records');
       expect(advisesSkipping || signal.aborted, failure.message).toBe(true);
       skipsRejected ||= advisesSkipping;
     }

@@ -77,7 +77,7 @@ test('a config value with a unit is previewed and saved using only the keyboard'
       await dialog.getByRole('alert').waitFor();
       await page.keyboard.press('Control+A');
       await page.keyboard.type('36 hours');
-      await dialog.getByText('Messages older than 36 hours will be deleted').waitFor();
+      await dialog.getByText('Records older than 36 hours will be deleted').waitFor();
       assert.deepEqual((await get('topics/drafts')).configs, {});
       await seriousOn(page, 'the form of a config');
       await page.keyboard.press('Enter');
@@ -128,8 +128,8 @@ test('a topic gets more partitions, more replicas and a new leader, and is empti
     await page.getByRole('row', { name: 'Partition 0' }).getByText(`broker ${leader} leads`).waitFor();
     await page.getByRole('button', { name: 'Empty' }).click();
     await dialog.getByRole('button', { name: 'Cancel' }).and(page.locator(':focus')).waitFor();
-    await dialog.getByRole('button', { name: 'Delete all messages' }).click();
-    await page.getByText('0 messages in 4 partitions').waitFor();
+    await dialog.getByRole('button', { name: 'Delete all records' }).click();
+    await page.getByText('0 records in 4 partitions').waitFor();
   }));
 
 test('an operation is previewed, continues after its page is closed, and can be stopped', () =>
@@ -272,7 +272,7 @@ test('a search names the partition without a leader that it skipped', async () =
   const { partition } = partitions.find(({ replicas }) => replicas.includes(killed))!;
 
   await onPage(`${url}/#/topics/clicks?search=tea`, async (page) => {
-    await page.getByText(`2 messages found, 2 searched, partition ${partition} skipped`).waitFor();
+    await page.getByText(`2 records found, 2 searched, partition ${partition} skipped`).waitFor();
     await seriousOn(page, 'a search that skipped a partition');
   });
 

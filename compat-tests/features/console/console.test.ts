@@ -70,13 +70,13 @@ const loaded: Record<string, string> = {
 
 test('a new user gets from an empty broker to their first message', () =>
   onPage(empty.url, async (page) => {
-    await page.getByLabel('Message').fill('my first message');
+    await page.getByLabel('Record').fill('my first record');
     await page.getByRole('button', { name: 'New topic' }).waitFor();
     await page.getByRole('button', { name: 'Create topic and send' }).click();
-    await page.getByRole('cell', { name: 'my first message' }).waitFor();
+    await page.getByRole('cell', { name: 'my first record' }).waitFor();
   }));
 
-fullTest('messages with a schema can be sent, viewed, searched and resent', async () => {
+fullTest('records with a schema can be sent, viewed, searched and resent', async () => {
   const fields = [{ name: 'city', type: 'string' }];
   const schemas = {
     arrivals: { schema: JSON.stringify({ type: 'record', name: 'Arrival', fields }) },
@@ -90,7 +90,7 @@ fullTest('messages with a schema can be sent, viewed, searched and resent', asyn
   await onPage(
     `${empty.url}/#/topics/arrivals`,
     async (page) => {
-      await page.getByRole('button', { name: 'Send message' }).click();
+      await page.getByRole('button', { name: 'Send record' }).click();
       await page.getByText('Schema arrivals-value, version 1').click();
       await page.getByText('"name": "Arrival"').waitFor();
       await page.getByLabel('Value', { exact: true }).fill('{"town": "Linz"}');
@@ -109,7 +109,7 @@ fullTest('messages with a schema can be sent, viewed, searched and resent', asyn
       await page.getByText('Protobuf · ID 2').waitFor();
       await page.getByText('Schema trips-value, version 1').click();
       await page.getByText('message Trip').waitFor();
-      await seriousOn(page, 'a message with a schema');
+      await seriousOn(page, 'a record with a schema');
       await page.getByRole('button', { name: 'Send again' }).click();
       await page.getByRole('button', { name: 'Send', exact: true }).click();
       await page.getByRole('dialog').waitFor({ state: 'detached' });
@@ -236,8 +236,8 @@ fullTest('a topic can be created with configs, and deleted', () =>
       await page.getByLabel('Configs').fill('retention.ms=1 hour');
       await seriousOn(page, 'the form of a topic');
       await page.getByRole('button', { name: 'Create' }).click();
-      await page.getByText('0 messages in 3 partitions').waitFor();
-      await page.getByText('No messages here').waitFor();
+      await page.getByText('0 records in 3 partitions').waitFor();
+      await page.getByText('No records here').waitFor();
       await page.getByRole('tab', { name: 'Configs' }).click();
       await page.getByRole('row', { name: 'retention.ms 1 hour this topic' }).waitFor();
       await page.getByRole('button', { name: 'Delete', exact: true }).click();
@@ -252,9 +252,9 @@ fullTest('a topic can be created with configs, and deleted', () =>
   ),
 );
 
-fullTest('a message can be sent, searched for and resent', () =>
+fullTest('a record can be sent, searched for and resent', () =>
   onPage(`${large.url}/#/topics/${largeTopic}`, async (page) => {
-    await page.getByRole('button', { name: 'Send message' }).click();
+    await page.getByRole('button', { name: 'Send record' }).click();
     const dialog = page.getByRole('dialog');
     // The topic has a value schema, which the broker would use.
     await dialog.getByLabel('Value is').selectOption('text');
@@ -264,7 +264,7 @@ fullTest('a message can be sent, searched for and resent', () =>
     await dialog.getByLabel('Header name').fill('trace');
     await dialog.getByLabel('Header value').fill('Needle-Header');
     await dialog.getByLabel('Partition').selectOption('4');
-    await seriousOn(page, 'the form of a message');
+    await seriousOn(page, 'the form of a record');
     await dialog.getByRole('button', { name: 'Send', exact: true }).click();
     await page.getByText(/Sent to partition 4, offset \d+/).waitFor();
 
@@ -275,7 +275,7 @@ fullTest('a message can be sent, searched for and resent', () =>
     const details = page.getByRole('complementary');
     await details.getByText('12345678901234567890').waitFor();
     await details.getByText('Needle-Header').waitFor();
-    await seriousOn(page, 'a message');
+    await seriousOn(page, 'a record');
 
     await details.getByRole('button', { name: 'Send again' }).click();
     assert.equal(await dialog.getByLabel('Header value').inputValue(), 'Needle-Header');
@@ -311,12 +311,12 @@ fullTest('a validation error is shown until the input changes', () =>
   ),
 );
 
-fullTest('sending a message does not recreate a deleted topic', async () => {
+fullTest('sending a record does not recreate a deleted topic', async () => {
   await post(`${empty.url}/topics`, { name: 'brief' });
   const work = async (page: Page) => {
-    await page.getByText('No messages here').waitFor();
+    await page.getByText('No records here').waitFor();
     await fetch(`${empty.url}/topics/brief`, { method: 'DELETE' });
-    await page.getByRole('button', { name: 'Send message' }).click();
+    await page.getByRole('button', { name: 'Send record' }).click();
     await page.getByRole('button', { name: 'Send', exact: true }).click();
     await page.getByRole('dialog').getByText('there is no topic brief').waitFor();
     assert.equal((await fetch(`${empty.url}/topics/brief`)).status, 404);
@@ -326,7 +326,7 @@ fullTest('sending a message does not recreate a deleted topic', async () => {
 
 fullTest('a search reads the whole topic, shows its progress, and can be stopped', () =>
   onPage(`${large.url}/#/topics/${largeTopic}?search=not-there`, async (page) => {
-    await page.getByText(/0 messages found, [1-9][\d,]* of 1,000,\d+ searched/).waitFor();
+    await page.getByText(/0 records found, [1-9][\d,]* of 1,000,\d+ searched/).waitFor();
     await page.getByRole('button', { name: 'Stop' }).click();
     await page.getByRole('button', { name: 'Continue search' }).waitFor();
   }),
@@ -344,7 +344,7 @@ fullTest('a field search keeps its time range in the URL, and the results can be
     await page.getByLabel('Until').fill('2020-01-05T20:00');
     await page.getByRole('searchbox').fill('customer.city:kraków /"day":\\d/');
     await page.keyboard.press('Enter');
-    await page.getByText('2 messages found').waitFor();
+    await page.getByText('2 records found').waitFor();
     await page.getByRole('button', { name: 'How to search' }).click();
     await seriousOn(page, 'a search');
     return page.url();
@@ -363,7 +363,7 @@ fullTest('a field search keeps its time range in the URL, and the results can be
   await onPage(address, download, { timezoneId: 'America/Denver' });
 });
 
-fullTest('a live tail shows messages as they are written', () =>
+fullTest('a live tail shows records as they are written', () =>
   onPage(`${large.url}/#/topics/pricing.alerts`, async (page) => {
     await page.getByRole('button', { name: 'Live' }).click();
     await page.locator('[aria-pressed=true]').waitFor();
@@ -372,7 +372,7 @@ fullTest('a live tail shows messages as they are written', () =>
     await page.getByRole('cell', { name: 'tick 1999' }).waitFor();
     // Messages that no longer fit in the live list can still be viewed.
     await page.getByRole('button', { name: 'Live' }).click();
-    await page.getByRole('button', { name: 'Older messages' }).click();
+    await page.getByRole('button', { name: 'Older records' }).click();
     await page.getByRole('cell', { name: 'tick 1490' }).waitFor();
   }),
 );
@@ -482,7 +482,7 @@ fullTest('invisible characters are shown', async () => {
   });
 });
 
-fullTest('the URL links to the open message', () =>
+fullTest('the URL links to the open record', () =>
   onPage(
     `${large.url}/#/topics/${largeTopic}`,
     async (page) => {
@@ -490,7 +490,7 @@ fullTest('the URL links to the open message', () =>
       const list = page.url();
       const first = page.getByRole('button', { name: /^Offset/ }).first();
       await first.click();
-      await page.getByRole('button', { name: 'Next message' }).click();
+      await page.getByRole('button', { name: 'Next record' }).click();
       const message = await details.getAttribute('aria-label');
       await page.reload();
       assert.equal(await details.getAttribute('aria-label'), message);
@@ -498,7 +498,7 @@ fullTest('the URL links to the open message', () =>
       await details.waitFor({ state: 'detached' });
       assert.equal(page.url(), list);
       await first.click();
-      await page.getByRole('button', { name: 'Close the message' }).click();
+      await page.getByRole('button', { name: 'Close the record' }).click();
       await details.waitFor({ state: 'detached' });
       assert.equal(page.url(), list);
     },
@@ -506,7 +506,7 @@ fullTest('the URL links to the open message', () =>
   ),
 );
 
-fullTest('a 1 MB message does not freeze the page', async () => {
+fullTest('a 1 MB record does not freeze the page', async () => {
   const value = JSON.stringify(
     Array.from({ length: 17_000 }, (_, id) => ({ id, text: 'a text of thirty letters, about' })),
   );
@@ -540,7 +540,7 @@ test('a user with few permissions sees what is denied, and can use the rest', as
     await page.getByText('1 topic', { exact: true }).waitFor();
     await page.getByRole('link', { name: 'orders' }).click();
     await page.getByRole('cell', { name: 'tea' }).waitFor();
-    await page.getByRole('button', { name: 'Send message' }).click();
+    await page.getByRole('button', { name: 'Send record' }).click();
     await page.getByRole('button', { name: 'Send', exact: true }).click();
     await page.getByText('You are not authorized').waitFor();
     await page.getByRole('button', { name: 'Cancel' }).click();

@@ -81,7 +81,7 @@ test("Spring's original partition, offset and timestamp are readable, and link t
     await fitsWindow(page, "Spring's origin headers");
 
     await page.getByRole('link', { name: 'payments 2:1234' }).click();
-    await page.getByLabel('Message 2:1234').getByText('12,50 EUR').waitFor();
+    await page.getByLabel('Record 2:1234').getByText('12,50 EUR').waitFor();
   }));
 
 test("Connect's dead letter links to the original message, and a long binary header can be expanded", () =>
@@ -90,7 +90,7 @@ test("Connect's dead letter links to the original message, and a long binary hea
     assert.equal((await headerOn(page, 'payload').locator('pre').textContent())!.match(/ fe/g)!.length, 100);
 
     await page.getByRole('link', { name: 'payments 2:1235' }).click();
-    await page.getByLabel('Message 2:1235').getByText('13.00').waitFor();
+    await page.getByLabel('Record 2:1235').getByText('13.00').waitFor();
   }));
 
 test('a search gets a hint about an unsupported operator, or a field that no message has', async () => {
@@ -101,13 +101,13 @@ test('a search gets a hint about an unsupported operator, or a field that no mes
     await seriousOn(page, 'a hint about an operator');
 
     await searchFor(page, 'city:Kraków');
-    await page.getByText(/No searched message has a field or header named "city".*full path/).waitFor();
+    await page.getByText(/No searched record has a field or header named "city".*full path/).waitFor();
     await seriousOn(page, 'a hint about a field');
 
     await searchFor(page, 'customer.city:Kraków');
-    await page.getByText('1 message found, all searched').waitFor();
+    await page.getByText('1 record found, all searched').waitFor();
     await searchFor(page, 'customer.city:Lisbon');
-    await page.getByText('0 messages found, all searched').waitFor();
+    await page.getByText('0 records found, all searched').waitFor();
     assert.equal(await page.locator('.list-note').count(), 0);
   });
 });
@@ -122,7 +122,7 @@ test('Live keeps the search, and adds only the new messages that match it', asyn
     await page.getByRole('button', { name: 'Live' }).click();
     await page.getByText('Waiting for new matches').waitFor();
     assert.equal(await page.getByRole('searchbox').inputValue(), 'error:timeout');
-    await page.getByText(/No searched message has.*"error"/).waitFor();
+    await page.getByText(/No searched record has.*"error"/).waitFor();
 
     await produce('logs', [log(0, 'error', 'timeout 1'), log(0, 'info', 'timeout'), log(1, 'error', 'refused')]);
     await page.getByRole('cell', { name: 'timeout 1' }).waitFor();
@@ -133,7 +133,7 @@ test('Live keeps the search, and adds only the new messages that match it', asyn
     await seriousOn(page, 'a live search');
 
     await searchFor(page, 'refused');
-    await page.getByText('1 message found, all searched. Waiting for new matches').waitFor();
+    await page.getByText('1 record found, all searched. Waiting for new matches').waitFor();
     await produce('logs', [log(0, 'error', 'timeout 3'), log(0, 'error', 'refused again')]);
     await page.getByRole('cell', { name: 'refused again' }).waitFor();
     assert.deepEqual(await values(), ['{"error":"refused again"}', '{"error":"refused"}']);

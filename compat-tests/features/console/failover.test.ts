@@ -92,7 +92,7 @@ test('Live, an export and Empty have each record once while leaders change', asy
     await cluster.node(3).stop();
     written = [];
     await write(4, 4);
-    await other.getByRole('button', { name: 'Delete all messages' }).click();
+    await other.getByRole('button', { name: 'Delete all records' }).click();
     await other.getByText('Emptied events').waitFor({ timeout: HANG_MS });
     await list.getByRole('button', { name: 'Send again' }).waitFor({ state: 'detached' });
     await list
@@ -147,9 +147,9 @@ test('a redrive loses and duplicates nothing when a leader dies between an appen
 
     await page.getByRole('button', { name: 'Send to a topic' }).click();
     await page.getByRole('combobox', { name: 'Topic', exact: true }).selectOption('orders');
-    await page.getByRole('button', { name: 'Send 6,000 messages' }).click();
+    await page.getByRole('button', { name: 'Send 6,000 records' }).click();
     await retrying;
-    await page.getByText('Sent 6,000 messages to orders', { exact: true }).waitFor({ timeout: HANG_MS });
+    await page.getByText('Sent 6,000 records to orders', { exact: true }).waitFor({ timeout: HANG_MS });
   };
   await onPage(`${url}/#/topics/dead`, work, { permits: (fault) => /status of 50[034]/.test(fault) });
 

@@ -69,7 +69,7 @@ test('a group with a misspelled topic is not shown as caught up', async () => {
   await typo.subscribe({ topic: 'odrers' });
   await typo.run({ eachMessage: async () => {} });
   await onPage(`${broker.url}/#/groups`, (page) =>
-    page.getByRole('row', { name: /parcels.*1 note.*not receiving messages/i }).waitFor({ timeout: 45_000 }),
+    page.getByRole('row', { name: /parcels.*1 note.*not receiving records/i }).waitFor({ timeout: 45_000 }),
   );
   await typo.disconnect();
 });

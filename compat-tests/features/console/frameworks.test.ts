@@ -73,8 +73,8 @@ test.each(Object.entries(frameworks))(
 
     await onPage(`${broker.url}/#/topics/${topic}-dlt`, async (page) => {
       await page.getByRole('button', { name: 'Send to a topic' }).click();
-      await page.getByRole('button', { name: 'Send 1 message' }).click();
-      await page.getByText(`Sent 1 message to ${topic}`).waitFor();
+      await page.getByRole('button', { name: 'Send 1 record' }).click();
+      await page.getByText(`Sent 1 record to ${topic}`).waitFor();
       assert.deepEqual((await placementIn(topic)).slice(3), [`2:3 a ${UNREADABLE}`]);
 
       await page.getByRole('row', { name: UNREADABLE }).getByRole('button').click();
@@ -83,7 +83,7 @@ test.each(Object.entries(frameworks))(
       assert.match((await header.locator('pre').textContent())!, error);
 
       await page.getByRole('link', { name: `${topic} 2:1` }).click();
-      await page.getByLabel('Message 2:1').getByText(UNREADABLE).waitFor();
+      await page.getByLabel('Record 2:1').getByText(UNREADABLE).waitFor();
     });
   },
 );

@@ -199,7 +199,7 @@ test('every page counts the retries of a queue, and deleting it names them', asy
     assert.equal(await page.getByRole('dialog').getByText('samsa.retry').count(), 0);
     await button(page, 'Cancel').click();
     await button(page, 'Delete').click();
-    await page.getByText('The pending retries of 3 messages will be deleted').waitFor();
+    await page.getByText('The pending retries of 3 records will be deleted').waitFor();
   });
 });
 
@@ -244,7 +244,7 @@ test.each(['', '?search=v'])('Live follows an added partition and a recreated to
 
     await fetch(`${url}/topics/${topic}`, { method: 'DELETE' });
     await produce(topic, ['v1', 'v2', 'v3', 'v4', 'v5']);
-    await until('only the new messages', async () => (await values()) === 'v1,v2,v3,v4,v5');
+    await until('only the new records', async () => (await values()) === 'v1,v2,v3,v4,v5');
     await page.locator('[aria-pressed=true]').waitFor();
     await produce(topic, ['v6']);
     await page.getByRole('cell', { name: 'v6' }).waitFor();
@@ -287,7 +287,7 @@ test('Export CSV applies a search that was only typed, and says when it guards a
 test('Escape asks before it discards a message, and a lost response does not duplicate it', async () => {
   await post(`${url}/topics`, { name: 'once', partitions: 1 });
   const work = async (page: Page) => {
-    await button(page, 'Send message').click();
+    await button(page, 'Send record').click();
     await page.getByText('will be written as text').waitFor();
     await page.getByLabel('Value', { exact: true }).fill('draft');
     const question = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());
@@ -317,26 +317,26 @@ test('a new redrive continues an abandoned one, and does not offer the schema re
     let requests = 0;
     await page.route('**/produce', (route) => (++requests === 1 ? route.continue() : route.abort()));
     await open(page);
-    await button(page, 'Send 2,500 messages').click();
-    await page.getByText(/Sent 1,000 of 2,500 messages. Retrying/).waitFor();
+    await button(page, 'Send 2,500 records').click();
+    await page.getByText(/Sent 1,000 of 2,500 records. Retrying/).waitFor();
     await button(page, 'Cancel').click();
     await page.getByText('The redrive stopped').waitFor();
     await page.unrouteAll();
     await page.reload();
 
     await open(page);
-    await page.getByText('already sent 1,000 of these messages to target').waitFor();
-    await page.getByText('Up to 1,000 messages may have been written').waitFor();
+    await page.getByText('already sent 1,000 of these records to target').waitFor();
+    await page.getByText('Up to 1,000 records may have been written').waitFor();
     await page.setViewportSize({ width: 360, height: 800 });
     await fitsWindow(page, 'a repeated redrive');
     await seriousOn(page, 'a repeated redrive');
-    await button(page, 'Send the remaining 1,500 messages').click();
-    await page.getByText('Sent 1,500 messages to target', { exact: true }).waitFor();
+    await button(page, 'Send the remaining 1,500 records').click();
+    await page.getByText('Sent 1,500 records to target', { exact: true }).waitFor();
     assert.equal(await endOf('target'), 2500);
 
     await open(page);
     await page.getByRole('switch', { name: 'Send them again' }).check();
-    await button(page, 'Send 2,500 messages').click();
+    await button(page, 'Send 2,500 records').click();
     await until('the copies', async () => (await endOf('target')) === 5000);
   };
   await onPage(`${url}/#/topics/source`, work, permitsFailures);
@@ -401,7 +401,7 @@ test('a deleted topic shows no messages, and its successor shows and resends onl
 
     await fetch(`${url}/topics/again`, { method: 'DELETE' });
     await details.waitFor({ state: 'hidden' });
-    assert.equal(await button(page, 'Send message').count(), 0);
+    assert.equal(await button(page, 'Send record').count(), 0);
 
     await produce('again', ['NEW']);
     await details.getByText('NEW').waitFor();
@@ -415,7 +415,7 @@ test('a resend after a lost response reports that the topic was emptied, and wri
   await post(`${url}/topics`, { name: 'lost', partitions: 1 });
   const work = async (page: Page) => {
     const loseResponse = async (value: string) => {
-      await button(page, 'Send message').click();
+      await button(page, 'Send record').click();
       await page.getByText('will be written as text').waitFor();
       await page.getByRole('textbox', { name: 'Value', exact: true }).fill(value);
       await page.route('**/produce', (route) => route.fetch().then(() => route.abort()), { times: 1 });
@@ -482,7 +482,7 @@ test('Live and the search survive a search that changes while the list loads, an
     await live.waitFor();
 
     await page.getByRole('tab', { name: 'Configs' }).click();
-    await page.getByRole('tab', { name: 'Messages' }).click();
+    await page.getByRole('tab', { name: 'Records' }).click();
     await live.waitFor();
     await produce('steady', ['three', 'two more']);
     await page.getByRole('cell', { name: 'two more' }).waitFor();

@@ -81,7 +81,7 @@ test("the topic's consumers can read what the console sends, until the topic is 
     // The user types before the dialog knows the schemas.
     const typed = Promise.withResolvers<void>();
     await page.route('**/produce', (route) => typed.promise.then(() => route.continue()));
-    await click(page, 'Send message');
+    await click(page, 'Send record');
     await field(page, 'Value').fill('{');
     await field(page, 'Key').fill('{"id":"a"}');
     typed.resolve();
@@ -95,7 +95,7 @@ test("the topic's consumers can read what the console sends, until the topic is 
     await register(page, PROTO.replace('cents = 2;', 'cents = 2; string note = 3;'));
     await page.getByText('Protobuf, 2 versions').waitFor();
     await page.goto(TOPIC);
-    await click(page, 'Send message');
+    await click(page, 'Send record');
     await page.getByText('Schema payments-value, version 2').waitFor();
     await click(page, 'Cancel');
     await live.close();
@@ -112,7 +112,7 @@ test("the topic's consumers can read what the console sends, until the topic is 
     // As Protobuf, this text is a field that Payment does not have.
     await createTopic();
     await page.goto(TOPIC);
-    await click(page, 'Send message');
+    await click(page, 'Send record');
     await field(page, 'Value is').selectOption('text');
     await field(page, 'Value').fill('hi');
     await click(page, 'Send');

@@ -204,8 +204,8 @@ function redriveRow(source: string, row: Pick<Row, 'meanwhile' | 'check' | 'refu
     place: `topics/${source}?message=0:0`,
     clicks: ['Send to a topic'],
     fields: { Topic: `${source}-to` },
-    shows: '3 messages found',
-    confirm: 'Send 3 messages',
+    shows: '3 records found',
+    confirm: 'Send 3 records',
     ...row,
   };
 }
@@ -230,10 +230,10 @@ const operations: Record<string, Row> = {
     place: OPERATIONS,
     clicks: ['Change topics'],
     fields: { Topics: 'short-*', Configs: 'retention.ms=7' },
-    shows: 'short-a: Messages older than 7 ms will be deleted',
+    shows: 'short-a: Records older than 7 ms will be deleted',
     meanwhile: () => create('short-b'),
     confirm: 'Change',
-    refusal: [CHANGED, 'short-b: Messages older'],
+    refusal: [CHANGED, 'short-b: Records older'],
     check: is(async () => (await topicOf('short-a')).configs, {}),
   },
   'Reassign partitions warns of dropped replicas': {
@@ -354,13 +354,13 @@ const operations: Record<string, Row> = {
 };
 
 const data: Record<string, Row> = {
-  'Empty keeps the messages that arrive later': {
+  'Empty keeps the records that arrive later': {
     arrange: () => filled('emptied', 'ab'),
     place: 'topics/emptied',
     clicks: ['Empty'],
     shows: '(2 offsets)',
     meanwhile: () => produce('emptied', 'c'),
-    confirm: 'Delete all messages',
+    confirm: 'Delete all records',
     check: is(() => valuesOf('emptied'), ['c']),
   },
   'Delete spares a re-created topic': {
@@ -381,7 +381,7 @@ const data: Record<string, Row> = {
     shows: '1 hour → 1 day',
     meanwhile: () => configure('topics/kept', { 'retention.ms': -1 }),
     confirm: 'Save',
-    refusal: [CHANGED, 'Messages older than 1 day will be deleted'],
+    refusal: [CHANGED, 'Records older than 1 day will be deleted'],
     check: is(async () => (await topicOf('kept')).configs, { 'retention.ms': '-1' }),
   },
   'Edit a broker config': {
@@ -412,7 +412,7 @@ const data: Record<string, Row> = {
       await becomes(() => offsetsOf('ledger'), [0, 0]);
     },
   },
-  'Reset offsets to the end does not skip later messages': {
+  'Reset offsets to the end does not skip later records': {
     place: 'groups/ledger',
     clicks: ['Reset offsets'],
     fields: { To: 'latest' },
@@ -476,10 +476,10 @@ const data: Record<string, Row> = {
     arrange: () => create('mail').then(() => settle('mail', 1, { outcome: 'release', delayMs: 600_000 })),
     place: 'queues/mail',
     clicks: ['Delete'],
-    shows: 'retries of 1 message',
+    shows: 'retries of 1 record',
     meanwhile: () => settle('mail', 1, { outcome: 'release', delayMs: 600_000 }),
     confirm: 'Delete queue',
-    refusal: [CHANGED, 'retries of 2 messages'],
+    refusal: [CHANGED, 'retries of 2 records'],
     check: is(async () => (await get<'queueDetails'>('queues/mail')).retrying, 2),
   },
   'Reset a finished queue': {
@@ -498,10 +498,10 @@ const data: Record<string, Row> = {
       await becomes(state, [[0, 7]]);
     },
   },
-  'Send message does not re-create a deleted topic': {
+  'Send record does not re-create a deleted topic': {
     arrange: () => create('gone'),
     place: 'topics/gone',
-    clicks: ['Send message'],
+    clicks: ['Send record'],
     shows: 'Headers',
     meanwhile: () => call('DELETE', 'topics/gone'),
     confirm: 'Send',
@@ -516,10 +516,10 @@ const data: Record<string, Row> = {
     shows: 'Headers',
     meanwhile: (page) => inAnotherTab(page, (other) => sendAgain(other, 'bills')),
     confirm: 'Send',
-    refusal: ['Another tab has sent this message', 'already sent this message to bills'],
+    refusal: ['Another tab has sent this record', 'already sent this record to bills'],
     check: is(() => valuesOf('bills'), ['a']),
   },
-  'A redrive leaves out later messages': redriveRow('busy', {
+  'A redrive leaves out later records': redriveRow('busy', {
     meanwhile: () => produce('busy', 'd'),
     check: is(() => valuesOf('busy-to'), ['a', 'b', 'c']),
   }),
@@ -527,7 +527,7 @@ const data: Record<string, Row> = {
     meanwhile: (page) => inAnotherTab(page, (other) => sendAgain(other, 'resent-to')),
     refusal: ['Another tab has sent', 'already sent 1 of these'],
     async check(page) {
-      await button(page, 'Send the remaining 2 messages').click();
+      await button(page, 'Send the remaining 2 records').click();
       await becomes(() => valuesOf('resent-to'), ['a', 'b', 'c']);
     },
   }),
@@ -537,8 +537,8 @@ const data: Record<string, Row> = {
         await button(other, 'Send to a topic').click();
         await enter(other.getByRole('dialog'), 'Topic', 'twice-to');
         await enter(other.getByRole('dialog'), 'Partition', 'consistent_random');
-        await button(other, 'Send 3 messages').click();
-        await other.getByText('Sent 3 messages to twice-to').waitFor();
+        await button(other, 'Send 3 records').click();
+        await other.getByText('Sent 3 records to twice-to').waitFor();
       }),
     refusal: ['Another tab has sent', 'already sent 3 of these'],
     async check(page) {
@@ -548,7 +548,7 @@ const data: Record<string, Row> = {
   }),
   'A redrive sends nothing from a re-created source': redriveRow('source', {
     meanwhile: () => recreate('source', 'wxyz'),
-    refusal: ['source was deleted and created again', '4 messages found'],
+    refusal: ['source was deleted and created again', '4 records found'],
     check: is(() => valuesOf('source-to'), []),
   }),
   'A redrive sends nothing to a re-created target': redriveRow('target', {
@@ -680,7 +680,7 @@ const failures: Record<string, Row> = {
     arrange: () => loseLeader('forced'),
     place: 'topics/forced/partitions',
     clicks: ['Force an election'],
-    shows: 'loses the acknowledged messages',
+    shows: 'loses the acknowledged records',
     meanwhile: () => regainLeader('forced'),
     confirm: 'Elect and accept data loss',
     refusal: [CHANGED, NOTHING],

@@ -66,11 +66,11 @@ test("an export has all matches, and imports with the same bytes in each key's o
 test("a redrive sends all matches to their original topic, with the same bytes in each key's order", () =>
   onPage(MATCHES, async (page) => {
     await page.getByRole('button', { name: 'Send to a topic' }).click();
-    const send = page.getByRole('button', { name: 'Send 1,201 messages' });
+    const send = page.getByRole('button', { name: 'Send 1,201 records' });
     await send.waitFor();
     await seriousOn(page, 'a redrive');
     await send.click();
-    await page.getByText('Sent 1,201 messages to visits').waitFor();
+    await page.getByText('Sent 1,201 records to visits').waitFor();
     await assertHasMatches('visits');
     await page.getByRole('row', { name: 'Linz' }).first().getByRole('button').click();
     await page.getByRole('button', { name: 'Send again' }).click();
@@ -89,17 +89,17 @@ test('an interrupted redrive says how far it got, and can be continued without d
     });
     await page.getByRole('button', { name: 'Send to a topic' }).click();
     await page.getByRole('combobox', { name: 'Topic', exact: true }).selectOption('resumed');
-    await page.getByRole('button', { name: 'Send 1,201 messages' }).click();
+    await page.getByRole('button', { name: 'Send 1,201 records' }).click();
     await page.getByText(/Retrying: The broker is not responding/).waitFor();
     await page.getByRole('button', { name: 'Cancel' }).click();
 
     const report = await page.getByText(/The redrive stopped/).innerText();
-    const [, sent, unconfirmed] = /after (\d+) of 1,201 messages.*Up to (\d+) more may have been/.exec(report)!;
+    const [, sent, unconfirmed] = /after (\d+) of 1,201 records.*Up to (\d+) more may have been/.exec(report)!;
     assert.equal(Number(sent) + Number(unconfirmed), (await historyOf('resumed')).length);
 
     isOffline = false;
     await page.getByRole('button', { name: 'Send the remaining' }).click();
-    await page.getByText('Sent 1,201 messages to resumed', { exact: true }).waitFor();
+    await page.getByText('Sent 1,201 records to resumed', { exact: true }).waitFor();
     await assertHasMatches('resumed');
   };
   await onPage(MATCHES, work, { permits: (fault) => fault.includes('ERR_FAILED') });
@@ -166,8 +166,8 @@ test("redriven keys land where librdkafka's or Java's producer puts them", async
     ]) {
       await openRedrive(page, target);
       await page.getByRole('dialog').getByLabel('Partition').selectOption({ label });
-      await page.getByRole('button', { name: 'Send 20 messages' }).click();
-      await page.getByText(`Sent 20 messages to ${target}`).waitFor();
+      await page.getByRole('button', { name: 'Send 20 records' }).click();
+      await page.getByText(`Sent 20 records to ${target}`).waitFor();
       assert.deepEqual(await placementOf(target), await placementOf(reference));
     }
   });
@@ -185,8 +185,8 @@ test('dead letters return to the partition in their header, together or one at a
 
   await onPage(pageOf('orders-dlt'), async (page) => {
     await openRedrive(page, 'orders');
-    await page.getByRole('button', { name: 'Send 2 messages' }).click();
-    await page.getByText('Sent 2 messages to orders').waitFor();
+    await page.getByRole('button', { name: 'Send 2 records' }).click();
+    await page.getByText('Sent 2 records to orders').waitFor();
     assert.deepEqual(await placementOf('orders'), ['a:5', 'b:1']);
 
     await page.getByRole('row', { name: 'spring' }).getByRole('button').click();
@@ -207,18 +207,18 @@ test('nothing overtakes a rejected message, which can be retried or skipped', as
 
   const work = async (page: Page) => {
     await openRedrive(page, 'small');
-    await page.getByRole('button', { name: 'Send 1,200 messages' }).click();
+    await page.getByRole('button', { name: 'Send 1,200 records' }).click();
     await page.getByText(/The redrive stopped.*offset 500/).waitFor();
     assert.deepEqual(await written(), numbers.slice(0, 500));
-    await seriousOn(page, 'a rejected message');
+    await seriousOn(page, 'a rejected record');
 
     await samsa('config set topic small max.message.bytes=40000');
     await page.getByRole('button', { name: 'Send the remaining' }).click();
     await page.getByText(/The redrive stopped.*offset 1000/).waitFor();
 
-    await page.getByRole('switch', { name: 'Skip rejected messages' }).check();
+    await page.getByRole('switch', { name: 'Skip rejected records' }).check();
     await page.getByRole('button', { name: 'Send the remaining' }).click();
-    await page.getByText(/Sent 1,199 messages to small.*Skipped 1 .*0:1000/).waitFor();
+    await page.getByText(/Sent 1,199 records to small.*Skipped 1 .*0:1000/).waitFor();
     assert.deepEqual(await written(), numbers.toSpliced(1000, 1));
   };
   await onPage(pageOf('large'), work, { permits: (fault) => fault.includes('413') });
@@ -241,7 +241,7 @@ test('the list, an export and a redrive say that they end at an open transaction
     await openRedrive(page, 'pending');
     await page.getByText(/The redrive ends at offset 1 of partition 0, where a transaction/).waitFor();
     await page.goto(`${pageOf('pending')}?search=open`);
-    await page.getByText('0 messages found, 1 searched').waitFor();
+    await page.getByText('0 records found, 1 searched').waitFor();
   });
 });
 
@@ -272,8 +272,8 @@ test('a search, its export and its redrive report the messages that could not be
   await post(`${broker.url}/produce`, { topic: 'truncated', records });
 
   await onPage(`${pageOf('truncated')}?search=city:Linz`, async (page) => {
-    const note = '2 messages could not be decoded, so the search results may be incomplete.';
-    await page.getByText('1 message found, all searched, but 2 could not be decoded').waitFor();
+    const note = '2 records could not be decoded, so the search results may be incomplete.';
+    await page.getByText('1 record found, all searched, but 2 could not be decoded').waitFor();
     await page.getByText('JSON lines').click();
     await page.getByText(note).waitFor();
     await page.getByRole('button', { name: 'Send to a topic' }).click();

@@ -47,7 +47,7 @@ async function startHttps(settings: readonly string[]) {
 /** Writes, reads and streams, because each kind of request must carry the credentials. */
 async function workAsAlice(page: Page): Promise<void> {
   await page.getByText('Signed in as alice').waitFor();
-  await page.getByLabel('Message').fill('first');
+  await page.getByLabel('Record').fill('first');
   await page.getByRole('button', { name: 'Create topic and send' }).click();
   await page.getByRole('cell', { name: 'first' }).waitFor();
 

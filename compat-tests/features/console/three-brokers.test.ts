@@ -49,8 +49,8 @@ test('an export and a redrive have every match once and in order, whichever brok
 
     await page.getByRole('button', { name: 'Send to a topic' }).click();
     await page.getByRole('combobox', { name: 'Topic', exact: true }).selectOption('orders');
-    await page.getByRole('button', { name: 'Send 3,600 messages' }).click();
-    await page.getByText('Sent 3,600 messages to orders', { exact: true }).waitFor({ timeout: HANG_MS });
+    await page.getByRole('button', { name: 'Send 3,600 records' }).click();
+    await page.getByText('Sent 3,600 records to orders', { exact: true }).waitFor({ timeout: HANG_MS });
   });
 
   const output = await outputOf(['kcat', '-Ceq', '-b', cluster.node(3).address, '-t', 'orders', '-K', ' ']);

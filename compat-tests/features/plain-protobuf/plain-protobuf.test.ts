@@ -94,7 +94,7 @@ test('HTTP', async () => {
 test('the console', async () => {
   await writeAndSave('console', PROTO);
   await onPage(`${broker.url}/#/topics/console?search=${SEARCH}`, async (page) => {
-    await page.getByText('1 message found, all searched').waitFor();
+    await page.getByText('1 record found, all searched').waitFor();
     await page.getByRole('row').filter({ hasText: 'ord_1' }).getByRole('button').click();
     await page.getByText('Protobuf · no schema ID').first().waitFor();
     await page.getByRole('button', { name: 'Send again' }).click();
@@ -104,7 +104,7 @@ test('the console', async () => {
     await page.getByText(`Sent to partition 0, offset ${CORRECTED_OFFSET}`).waitFor();
 
     await page.goto(`${broker.url}/#/topics/console`);
-    await page.getByRole('button', { name: 'Send message' }).click();
+    await page.getByRole('button', { name: 'Send record' }).click();
     await page.getByText('Schema console-value/order.proto, version 1').waitFor();
 
     await page.goto(`${broker.url}/#/topics/console/schemas`);

@@ -86,21 +86,21 @@ function lossBy({ name: fullName, from, to }: Effect): string | undefined {
 
   const limitOf = (value: string | null): number => (value === null || Number(value) < 0 ? Infinity : Number(value));
   if (RETENTION.test(name) && limitOf(to) < limitOf(from)) {
-    const which = name === 'retention.ms' ? 'Messages older than' : 'The oldest messages of partitions larger than';
+    const which = name === 'retention.ms' ? 'Records older than' : 'The oldest records of partitions larger than';
     return `${which} ${withUnit(to, unitOf(name))} will be deleted. They cannot be restored.`;
   }
 
   const isAdded = (word: string): boolean =>
     to.toLowerCase().includes(word) && from?.toLowerCase().includes(word) !== true;
   if (name === 'cleanup.policy' && isAdded('compact')) {
-    return 'All but the last message of each key will be deleted, and messages without a key will be rejected.';
+    return 'All but the last record of each key will be deleted, and records without a key will be rejected.';
   }
   if (name === 'cleanup.policy' && isAdded('delete')) {
-    return 'Messages past the retention limit will be deleted, even the latest message for a key.';
+    return 'Records past the retention limit will be deleted, even the latest record for a key.';
   }
   if (name === 'remote.storage.enable' && isAdded('false')) {
-    return 'Messages that are only in remote storage will be deleted.';
+    return 'Records that are only in remote storage will be deleted.';
   }
   const isUnclean = name === 'unclean.leader.election.enable' && isAdded('true');
-  return isUnclean ? 'Acknowledged messages can be lost when brokers fail.' : undefined;
+  return isUnclean ? 'Acknowledged records can be lost when brokers fail.' : undefined;
 }

@@ -33,7 +33,7 @@ async function planGroupDeletion(cluster: Cluster, groupId: string): Promise<Pla
   const committed = await committedOffsets(cluster, groupId, null);
   return newPlan({
     scope: [groupId, Array.from(committed, ([name, { offset }]) => `${name} ${offset}`).sort()],
-    steps: [`Delete group ${groupId}. No messages are deleted`],
+    steps: [`Delete group ${groupId}. No records are deleted`],
     warnings: stillRunning(group.members.length, 'member'),
     losses: [`Its offsets in ${count(committed.size, 'partition')} cannot be restored.`],
   });
@@ -41,7 +41,7 @@ async function planGroupDeletion(cluster: Cluster, groupId: string): Promise<Pla
 
 async function planQueueDeletion(cluster: Cluster, queue: string): Promise<Plan> {
   const { retrying, partitions, workers } = await describeQueue(cluster, queue);
-  const retries = retrying === null ? 'Any pending retries' : `The pending retries of ${count(retrying, 'message')}`;
+  const retries = retrying === null ? 'Any pending retries' : `The pending retries of ${count(retrying, 'record')}`;
   return newPlan({
     scope: [queue, retrying, partitions.map((each) => `${partitionName(each)} ${each.offset}`).sort()],
     steps: [`Delete queue ${queue}. Its topics and its dead-letter topic are kept`],
@@ -94,7 +94,7 @@ export function prepareDeadLetters(cluster: Cluster, queue: string, request: Dea
       const effects =
         action === 'retry'
           ? { steps: [`Retry ${letters}, in this queue only${later}`] }
-          : { steps: [`Discard ${letters}${later}`], losses: ['Discarded messages cannot be retried.'] };
+          : { steps: [`Discard ${letters}${later}`], losses: ['Discarded records cannot be retried.'] };
       const plan = newPlan({
         scope: [queue, action, selection, log.topicId, ends],
         pins: offsetPins(ends.entries()),

@@ -68,7 +68,7 @@ export function replicaLosses(moves: readonly Transfer[]): string[] {
   return Array.from(groups.values(), (group) => {
     const { topic, from, to } = group[0]!;
     const which = group.length === 1 ? partitionName(group[0]!) : `${group.length} partitions of ${topic}`;
-    const risk = to.length === 1 ? 'One failed disk then loses the messages' : 'Fewer broker failures are tolerated';
+    const risk = to.length === 1 ? 'One failed disk then loses the records' : 'Fewer broker failures are tolerated';
     return `${which}: ${from.length - to.length} of ${count(from.length, 'replica')} will be deleted. ${risk}.`;
   });
 }

@@ -73,7 +73,7 @@ export async function prepareReset(cluster: Cluster, groupId: string, { to, sele
           ...(mayOmitTopics ? [omissionWarning(covered)] : []),
           ...(repeated > 0 ? [`The group reads ${count(repeated, 'offset')} again.`] : []),
         ],
-        losses: skipped > 0 ? [`The group skips ${count(skipped, 'offset')}, and never processes their messages.`] : [],
+        losses: skipped > 0 ? [`The group skips ${count(skipped, 'offset')}, and never processes their records.`] : [],
       });
       return { offsets, plan, changed: false };
     },

@@ -54,7 +54,7 @@ export function prepareTopicDeletion(cluster: Cluster, topic: string) {
       const offsets = ranges?.reduce((sum, { start, end }) => sum + end - start, 0);
 
       const size = offsets === undefined ? '' : ` (${count(offsets, 'offset')} so far)`;
-      const loss = offsets === 0 ? `${topic} has no messages. Its configs` : `The messages of ${topic}${size}`;
+      const loss = offsets === 0 ? `${topic} has no records. Its configs` : `The records of ${topic}${size}`;
       const plan = newPlan({
         scope: { topicId, isEmpty: offsets === 0 },
         steps: [`Delete ${topic}, with ${count(partitions.length, 'partition')}`],
@@ -126,8 +126,8 @@ export async function prepareRecordDeletion(cluster: Cluster, request: RecordDel
       const isPinned = ends.length <= MAX_PINNED_PARTITIONS;
       const where = request.partitions === undefined ? topic : someOf(partitions.map(partitionName));
       const step = isPinned
-        ? `Delete the ${before === undefined ? 'current' : 'earlier'} messages of ${where}. Later messages, the configs`
-        : `Delete the ${before === undefined ? '' : 'earlier '}messages of ${where}, including those that arrive until you confirm. The configs`;
+        ? `Delete the ${before === undefined ? 'current' : 'earlier'} records of ${where}. Later records, the configs`
+        : `Delete the ${before === undefined ? '' : 'earlier '}records of ${where}, including those that arrive until you confirm. The configs`;
       const plan = newPlan({
         scope: { topicId, ends: isPinned ? ends : offsets === 0 },
         pins: isPinned ? offsetPins(ends) : undefined,
@@ -135,7 +135,7 @@ export async function prepareRecordDeletion(cluster: Cluster, request: RecordDel
           remaining.length === 0 ? [] : [`A transaction is open, so these records remain: ${someOf(remaining)}.`],
         ...(offsets > 0 && {
           steps: [`${step} and the groups are kept`],
-          losses: [`These messages (${count(offsets, 'offset')}${isPinned ? '' : ' so far'}) cannot be restored.`],
+          losses: [`These records (${count(offsets, 'offset')}${isPinned ? '' : ' so far'}) cannot be restored.`],
         }),
       });
       return { partitions: previewed, plan };

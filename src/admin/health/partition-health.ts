@@ -165,10 +165,10 @@ function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>, 
   const canElect = isActive && offline.some(hasUsableReplica);
   const elect = (description: string) => (canElect ? [suggest(description, 'samsa cluster elect --unclean')] : []);
   if (down.size + withoutLog.size === 0) {
-    const unknown = 'Their brokers are running, but no replica is known to have every message.';
+    const unknown = 'Their brokers are running, but no replica is known to have every record.';
     return {
       advice: canElect ? unknown : `${unknown} Start the controllers first.`,
-      commands: elect('Elect one, which may lose messages'),
+      commands: elect('Elect one, which may lose records'),
     };
   }
 
@@ -178,7 +178,7 @@ function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>, 
   ];
   return {
     advice: steps.join(' '),
-    commands: elect('If the data is unrecoverable, elect another replica and accept message loss'),
+    commands: elect('If the data is unrecoverable, elect another replica and accept record loss'),
   };
 }
 

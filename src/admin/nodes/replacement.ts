@@ -43,7 +43,7 @@ export async function prepareReplacement(
     scope: [id, isRunning, needsVote, findings.map(({ text }) => text)],
     steps,
     warnings: warningsOf(findings),
-    losses: isRunning ? [] : ['The node starts with an empty disk. Messages that no other broker has are lost.'],
+    losses: isRunning ? [] : ['The node starts with an empty disk. Records that no other broker has are lost.'],
   });
   return {
     preview: async () => ({ ...replacement, steps, plan: await withCleanup(cluster, plan) }),

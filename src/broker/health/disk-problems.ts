@@ -13,7 +13,7 @@ type DiskSpaces = ReadonlyMap<string, Pick<DiskSpace, 'isFull'>>;
 export function brokerDiskProblems(diskSpaces: DiskSpaces, logs: Pick<LogManager, 'directories'>): string[] {
   const problems: string[] = [];
   if (isFull(diskSpaces)) {
-    problems.push('a disk is nearly full, so new messages are rejected: delete topics or records, or enlarge the disk');
+    problems.push('a disk is nearly full, so new records are rejected: delete topics or records, or enlarge the disk');
   }
   if (logs.directories().some(({ isOffline }) => isOffline)) {
     problems.push('a log directory is offline: repair its disk, and restart the broker');

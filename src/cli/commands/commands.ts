@@ -503,24 +503,24 @@ function addBackupCommands(program: Command, run: Run): void {
 
 function addProduceCommand(program: Command, run: Run): void {
   const produce = withClientOptions(program.command('produce'))
-    .summary('send each line of standard input as a message')
-    .description('send each line of standard input as a message; --json reads what consume --json or kcat -J prints')
+    .summary('send each line of standard input as a record')
+    .description('send each line of standard input as a record; --json reads what consume --json or kcat -J prints')
     .argument('<topic>')
-    .argument('[file...]', 'send each file as one message instead; - stands for all of standard input')
+    .argument('[file...]', 'send each file as one record instead; - stands for all of standard input')
     .option('--key-field <name>', 'take the key from this CSV column, or this field of a JSON value')
     .option('-p, --partition <n>', 'the partition (default: chosen by key, or at random)', integer)
     .option('--same-partition', 'with --json, send each line to its "partition"')
     .option('--new-timestamps', 'with --json, use the current time instead of each "timestamp"')
-    .option('--allow-expired', "with --json, also send messages that are older than the topic's retention")
-    .option('-k, --key <text>', 'the key of every message')
+    .option('--allow-expired', "with --json, also send records that are older than the topic's retention")
+    .option('-k, --key <text>', 'the key of every record')
     .option('-K, --key-delimiter <text>', 'the separator between key and value')
     .option(
       '-D, --delimiter <text>',
-      'the message delimiter (default: a line break), or with --csv the column delimiter (default: detected)',
+      'the record delimiter (default: a line break), or with --csv the column delimiter (default: detected)',
     )
     .option(
       '-H, --header <key=value>',
-      'a header to add to every message; with --json, it replaces those of that name',
+      'a header to add to every record; with --json, it replaces those of that name',
       collect,
     )
     .option(
@@ -529,10 +529,10 @@ function addProduceCommand(program: Command, run: Run): void {
       choice('none', 'gzip', 'snappy', 'lz4', 'zstd'),
     )
     .option('--acks <n>', 'all or 1', 'all')
-    .option('--skip-rejected', 'report and skip messages that the topic or schema rejects, instead of stopping')
+    .option('--skip-rejected', 'report and skip records that the topic or schema rejects, instead of stopping')
     .option('--resume <file>', 'continue a stopped run with the same input; its error message names the file')
-    .option('--delay <duration>', 'deliver the messages after this time, such as 90s or 2h, and print their IDs')
-    .option('--at <date>', 'deliver the messages at this time, such as 2030-01-31T09:00Z, and print their IDs')
+    .option('--delay <duration>', 'deliver the records after this time, such as 90s or 2h, and print their IDs')
+    .option('--at <date>', 'deliver the records at this time, such as 2030-01-31T09:00Z, and print their IDs')
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
     .option('--schema <subject>', 'encode JSON values with a schema: SUBJECT, SUBJECT@VERSION or a schema ID')
     .option('--key-schema <subject>', 'encode JSON keys with a schema; takes the same values as --schema')
@@ -552,7 +552,7 @@ function addProduceCommand(program: Command, run: Run): void {
 
 function addConsumeCommands(program: Command, run: Run): void {
   withMessageOptions(withClientOptions(program.command('consume')))
-    .description('print messages')
+    .description('print records')
     .argument('<topic...>')
     .option(
       '-o, --offset <where>',
@@ -562,15 +562,15 @@ function addConsumeCommands(program: Command, run: Run): void {
     .addOption(
       new Option('--from-beginning', 'the same as --offset earliest, which is the default').conflicts('offset'),
     )
-    .option('-c, --count <n>', 'exit after this many messages', integer)
+    .option('-c, --count <n>', 'exit after this many records', integer)
     .option('-e, --exit-at-end', 'exit at the end of the partitions')
-    .option('-G, --group <id>', 'read as a member of this consumer group, and commit printed messages')
+    .option('-G, --group <id>', 'read as a member of this consumer group, and commit printed records')
     .action(run((actions) => actions.consume));
   withMessageOptions(withClientOptions(program.command('tail')))
-    .description('print the last messages of each partition, then new ones')
+    .description('print the last records of each partition, then new ones')
     .argument('<topic...>')
-    .option('-n, --lines <n>', 'number of messages per partition', integer, 10)
-    .option('--no-follow', 'exit after printing the last messages instead of waiting for new ones')
+    .option('-n, --lines <n>', 'number of records per partition', integer, 10)
+    .option('--no-follow', 'exit after printing the last records instead of waiting for new ones')
     .action(run((actions) => actions.tail));
 }
 
@@ -615,7 +615,7 @@ function withMessageOptions(command: Command): Command {
       '%s\\n',
     )
     .option('-Z, --null-keys', 'print a missing key as NULL, like a missing value')
-    .option('--search <terms>', 'print only messages that match, as in the console: words, field:value, /regex/')
+    .option('--search <terms>', 'print only records that match, as in the console: words, field:value, /regex/')
     .option(
       '--values <as>',
       'how --json prints values: text, json, base64, or decoded (JSON if there is a schema, else text)',

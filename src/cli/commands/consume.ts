@@ -108,7 +108,7 @@ function reportInterruption({ stderr }: Session, flags: ConsumeFlags, { printed 
   const effect = flags.group === undefined ? 'start over' : "continue from the group's last commit";
   stderr.write(
     'samsa: interrupted, so the output is incomplete\n' +
-      `This run printed ${count(printed, 'message')}. Repeat the command to ${effect}.\n`,
+      `This run printed ${count(printed, 'record')}. Repeat the command to ${effect}.\n`,
   );
 }
 
@@ -213,9 +213,9 @@ function openTransactionReporter({ stderr }: Session, { exitAtEnd }: ConsumeFlag
     stderr.write(
       exitAtEnd === true
         ? `samsa: ${name} ends at offset ${batch.endOffset}, where a transaction is still open. ` +
-            'Later messages can be read once it commits or aborts.\n'
+            'Later records can be read once it commits or aborts.\n'
         : `samsa: waiting for an open transaction in ${name}. ` +
-            'To see messages before it ends, use --isolation read_uncommitted.\n',
+            'To see records before it ends, use --isolation read_uncommitted.\n',
     );
   };
 }
@@ -236,7 +236,7 @@ async function consumeAsMember(
     throw new UsageError('--partition cannot be used with --group: the group assigns the partitions');
   }
   if (flags.search !== undefined) {
-    throw new UsageError('--search cannot be used with --group: the group would lose the messages that do not match');
+    throw new UsageError('--search cannot be used with --group: the group would lose the records that do not match');
   }
 
   const { start, endMs } = rangeOf(flags);
@@ -270,7 +270,7 @@ async function consumeAsMember(
 
   session.stderr.write(
     `samsa: the last commit was refused, because group ${flags.group} has rebalanced without this consumer. ` +
-      'The group will read the messages since the previous commit again.\n',
+      'The group will read the records since the previous commit again.\n',
   );
   return isEndless(flags) ? code : ExitCode.FAILED;
 }

@@ -189,11 +189,11 @@ function printQueue(output: Output, queue: QueueState): void {
     const where = partitionName({ topic, partition });
     output.line(`offset ${offset} of ${where} is still unacknowledged after ${count(deliveryCount, 'attempt')}`);
   }
-  if (delayed) output.line(`${count(delayed, 'message')} not due yet`);
-  if (retrying) output.line(`${count(retrying, 'message')} being retried`);
+  if (delayed) output.line(`${count(delayed, 'record')} not due yet`);
+  if (retrying) output.line(`${count(retrying, 'record')} being retried`);
   if (deadLetters !== null) output.line(`${count(deadLetters, 'dead letter')} in ${deadLetterTopic}`);
   if (queue.approximate) output.line('these counts are approximate, and may be too high');
-  if (queue.deleted) output.line(`retention has deleted ${count(queue.deleted, 'unfinished message')}`);
+  if (queue.deleted) output.line(`retention has deleted ${count(queue.deleted, 'unfinished record')}`);
   if (deadLetterProblem !== null) output.line(`dead letters cannot be written: ${deadLetterProblem}`);
 }
 

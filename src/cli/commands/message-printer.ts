@@ -98,7 +98,7 @@ export class MessagePrinter {
 
     const effect =
       this.#search === undefined ? 'the output has their stored bytes' : 'the search results may be incomplete';
-    const summary = `${count(total, 'message')} could not be decoded, so ${effect}`;
+    const summary = `${count(total, 'record')} could not be decoded, so ${effect}`;
     warn(this.#session, `${summary}. The first is at ${nameOf(first)}: ${first.detail}`);
   }
 

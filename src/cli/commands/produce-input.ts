@@ -61,7 +61,7 @@ export class ProduceInput {
     }
     if (files.length > 0 && [csv, flags.json, delimiter, keyDelimiter].some((flag) => flag !== undefined)) {
       throw new UsageError(
-        'a file argument is sent as one message, so it cannot be used with --json, --csv, --delimiter or ' +
+        'a file argument is sent as one record, so it cannot be used with --json, --csv, --delimiter or ' +
           '--key-delimiter. To send its lines, redirect it: < FILE',
       );
     }
@@ -193,8 +193,8 @@ async function* refusingToSplitBinary(chunks: AsyncIterable<Buffer>, keyDelimite
     hasLineFeed ||= chunk.includes(0x0a);
     if (isBinary && hasLineFeed) {
       throw new UsageError(
-        `${INPUT} is not text, so splitting it into lines could cut a message into pieces. To send a file as one ` +
-          "message, name it: samsa produce TOPIC FILE, or - for standard input. To split it anyway, add -D '\\n'",
+        `${INPUT} is not text, so splitting it into lines could cut a record into pieces. To send a file as one ` +
+          "record, name it: samsa produce TOPIC FILE, or - for standard input. To split it anyway, add -D '\\n'",
       );
     }
     yield chunk;

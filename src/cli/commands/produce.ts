@@ -187,7 +187,7 @@ function isSkippable(error: KafkaError): boolean {
 }
 
 function tooLong(maxBytes: number, topic: string): RejectedLine {
-  const fix = `Put one message on each line, or raise max.message.bytes of ${topic}`;
+  const fix = `Put one record on each line, or raise max.message.bytes of ${topic}`;
   return new RejectedLine('MESSAGE_TOO_LARGE', `it is longer than the limit of ${count(maxBytes, 'byte')}. ${fix}`);
 }
 
@@ -209,9 +209,9 @@ function reportFailure(
   flags: ProduceFlags,
 ): number {
   const { text, code } = explain(failure);
-  stderr.write(`samsa: ${text}\nThis run wrote ${count(totals.written, 'message')}.\n`);
+  stderr.write(`samsa: ${text}\nThis run wrote ${count(totals.written, 'record')}.\n`);
   if (totals.hasUnconfirmed || mayBeWritten(failure)) {
-    stderr.write('Unacknowledged messages may have been written too, and another run would repeat them.\n');
+    stderr.write('Unacknowledged records may have been written too, and another run would repeat them.\n');
   }
 
   // Typed input cannot be replayed, and `kafka-console-producer` lacks the flags.

@@ -32,7 +32,7 @@ export async function listQueues({ cluster, output, stderr }: Session): Promise<
       rows.push({ queue, ...(await countAllJobs(cluster, queue, topics)) });
     } catch (failure) {
       if (!(failure instanceof KafkaError)) throw failure;
-      stderr.write(`samsa: cannot count the messages of queue ${queue}: ${failure.message}\n`);
+      stderr.write(`samsa: cannot count the records of queue ${queue}: ${failure.message}\n`);
       rows.push({ queue, waiting: null, active: null, delayed: null, dead: null, retrying: null });
       exitCode = ExitCode.FAILED;
     }
@@ -41,7 +41,7 @@ export async function listQueues({ cluster, output, stderr }: Session): Promise<
   for (const row of rows) {
     if ('approximate' in row) output.line(`the counts of ${row.queue} are approximate, and may be too high`);
     if ('deleted' in row) {
-      output.line(`retention has deleted ${count(row.deleted ?? 0, 'unfinished message')} of ${row.queue}`);
+      output.line(`retention has deleted ${count(row.deleted ?? 0, 'unfinished record')} of ${row.queue}`);
     }
   }
   return exitCode;

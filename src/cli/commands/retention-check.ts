@@ -27,7 +27,7 @@ export function retentionCheck(cluster: Cluster, topic: string): Check {
 
     const old = `line ${lineOf(at)} is older than`;
     const age = roughly(maxAgeMs, 'ms');
-    const restamp = 'Add --new-timestamps to send the messages with the current time';
+    const restamp = 'Add --new-timestamps to send the records with the current time';
     if (typeof found !== 'number') {
       throw new UsageError(
         `${old} the default retention (${age}), and that of ${topic} is unknown: ${found.message}. ` +

@@ -216,10 +216,10 @@ export async function deleteSchemas(session: Session, names: readonly string[], 
     versionOf(state, subject, version ?? LATEST, permanent);
     return { subject, version };
   });
-  const losses = permanent ? ['Messages with these schemas can no longer be decoded.'] : [];
+  const losses = permanent ? ['Records with these schemas can no longer be decoded.'] : [];
   if (flags.dryRun) return showDryRun(session, [`Delete ${names.join(', ')}`], losses);
 
-  const action = `the permanent deletion of ${names.join(', ')}, whose messages can then no longer be decoded`;
+  const action = `the permanent deletion of ${names.join(', ')}, whose records can then no longer be decoded`;
   if (permanent && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
 
   for (const { subject, version } of targets) {

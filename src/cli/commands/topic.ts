@@ -219,7 +219,7 @@ export async function emptyTopic(
   const before = flags.before === undefined ? undefined : parseOffset(flags.before);
   const request = { ...parseTopicSelection(text), before };
   (await protectedTopics(cluster, flags))?.refuse(request.topic, 'deleting its records');
-  const confirms = `the deletion of messages from ${text}`;
+  const confirms = `the deletion of records from ${text}`;
   if (!flags.yes && !flags.dryRun) requireTerminal(session, confirms);
 
   return runChange(session, flags, {

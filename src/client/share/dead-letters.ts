@@ -255,7 +255,7 @@ export async function resolveDeadLetters(
     const fix = `set isolation to read_committed, or run \`${shellCommand`samsa config set group ${queue} share.isolation.level=read_committed`}\``;
     throw new KafkaError(
       'INVALID_CONFIG',
-      `queue ${queue} would process messages twice if the retry were interrupted: ${fix}`,
+      `queue ${queue} would process records twice if the retry were interrupted: ${fix}`,
     );
   }
 
@@ -437,7 +437,7 @@ class Resolution {
     await ensureRetryTopic(cluster, queue, [this.#log.topic, ...(await consumedTopics(cluster, queue))]);
     if (startsAtEarliest || (await isLedBySamsa(cluster, { topic: retryTopicOf(queue), partition: 0 }))) return;
     if (await storeRetryStartOffset(cluster, queue)) return;
-    const why = `Apache Kafka would skip the retried messages, because queue ${queue} does not start at earliest`;
+    const why = `Apache Kafka would skip the retried records, because queue ${queue} does not start at earliest`;
     throw new KafkaError('NON_EMPTY_GROUP', `${why}: stop its workers before retrying dead letters for the first time`);
   }
 
@@ -628,12 +628,12 @@ class Originals {
     const original = mayRead ? await this.of(letter) : undefined;
     const hasHeaders = original !== undefined || isComplete(letter);
     if (hasHeaders || hasCopy(letter)) return { message: jobOf(letter, original).message, hasHeaders };
-    if (mayRead) return 'has no copy of its message, and the original was deleted, so it can only be discarded';
+    if (mayRead) return 'has no copy of its record, and the original was deleted, so it can only be discarded';
     await prepare();
     return (
-      'has no copy of its message, and a cluster with ACLs retries only copies. A copy needs the group config ' +
+      'has no copy of its record, and a cluster with ACLs retries only copies. A copy needs the group config ' +
       `errors.deadletterqueue.copy.record.enable=true, and must fit in the max.message.bytes of ${letter.topic}. ` +
-      `The letter names ${partitionName(origin)} at offset ${origin.offset}, but may be forged: add that message to ` +
+      `The letter names ${partitionName(origin)} at offset ${origin.offset}, but may be forged: add that record to ` +
       `${retryTopicOf(this.#queue)} only if the queue's workers may read its topic, and then discard the letter`
     );
   }

@@ -128,7 +128,7 @@ export function uncompressedBatch(batch: BatchView, maxBytes?: number): BatchVie
   const converted = messages.map((message) => ({ ...message, offsetDelta: message.offset - baseOffset }));
   // Message format v2 stores offset deltas as signed 32-bit integers.
   if ([lastOffsetDelta, ...converted.map(({ offsetDelta }) => offsetDelta)].some((delta) => delta !== (delta | 0))) {
-    throw new KafkaError('INVALID_RECORD', `the message at offset ${batch.lastOffset} contains invalid offsets`);
+    throw new KafkaError('INVALID_RECORD', `the record at offset ${batch.lastOffset} contains invalid offsets`);
   }
   return new BatchView(buildBatch(converted, { baseOffset, lastOffsetDelta }));
 }

@@ -121,7 +121,7 @@ describe('when the disk is full', () => {
     await create(client, 'large');
     expect(await health()).toEqual([200, { status: 'ok' }]);
     await fill(client, 'large');
-    const problems = [expect.stringMatching(/^a disk is nearly full, so new messages are rejected: delete topics/)];
+    const problems = [expect.stringMatching(/^a disk is nearly full, so new records are rejected: delete topics/)];
     await expect.poll(health).toEqual([200, { status: 'degraded', problems }]);
     await remove(client, 'large');
     await expect.poll(health).toEqual([200, { status: 'ok' }]);

@@ -178,7 +178,7 @@ test('an unclean election requires confirmation', long, async () => {
   await fails('cluster elect --unclean', 2, 'add --yes');
   await fails('cluster elect --unclean', 1, 'nothing was changed', typed('y\n'));
   await becomes('thin', { partitions: [{ leader: null }] });
-  await fails('cluster elect --unclean', 0, 'loses the acknowledged messages', typed('yes\n'));
+  await fails('cluster elect --unclean', 0, 'loses the acknowledged records', typed('yes\n'));
   await becomes('thin', { partitions: [{ leader: 5 }] });
 });
 

@@ -95,19 +95,19 @@ const OPERATIONS: readonly Operation[] = [
     arrange: () => run('produce t -p 0'),
     command: 'topic alter t -p 4 -c retention.ms=1d',
     request: ['PATCH', '/topics', { topics: ['t'], partitions: 4, configs: { 'retention.ms': '1d' } }],
-    loses: 't: Messages older than 1 day',
+    loses: 't: Records older than 1 day',
     state: '/topics/t',
   },
   {
     command: 'config set topic t retention.ms=1h',
     request: ['PATCH', '/topics/t/configs', { configs: { 'retention.ms': '1h' } }],
-    loses: 'Messages older than 1 h',
+    loses: 'Records older than 1 h',
     state: '/topics/t/configs',
   },
   {
     command: 'config set broker default log.retention.ms=1d',
     request: ['PATCH', '/cluster/brokers/default/configs', { configs: { 'log.retention.ms': '1d' } }],
-    loses: 'Messages older than 1 day',
+    loses: 'Records older than 1 day',
     state: '/cluster/brokers/default/configs',
   },
   {
@@ -121,16 +121,16 @@ const OPERATIONS: readonly Operation[] = [
   {
     command: 'topic empty t:0 --before 1',
     request: ['DELETE', '/topics/t/messages?partition=0&before=1'],
-    loses: 'These messages (1 offset)',
+    loses: 'These records (1 offset)',
     state: '/topics/t',
   },
   {
     command: 'topic empty t',
     request: ['DELETE', '/topics/t/messages'],
-    loses: 'These messages (2 offsets)',
+    loses: 'These records (2 offsets)',
     state: '/topics/t',
   },
-  { command: 'topic delete t', request: ['DELETE', '/topics/t'], loses: 't has no messages', state: '/topics/t' },
+  { command: 'topic delete t', request: ['DELETE', '/topics/t'], loses: 't has no records', state: '/topics/t' },
   {
     command: 'acl add --principal ann --topic t -o read',
     request: ['POST', '/acls', { acls: [ACL] }],
@@ -152,7 +152,7 @@ const OPERATIONS: readonly Operation[] = [
     arrange: () => addDeadLetters(1),
     command: 'queue discard jobs --all',
     request: ['POST', '/queues/jobs/dead-letters/discard', { all: true }],
-    loses: 'Discarded messages',
+    loses: 'Discarded records',
     state: '/queues/jobs/dead-letters',
   },
   {

@@ -161,7 +161,7 @@ describe('samsa produce and consume', () => {
     stdin.write('a\n');
     expect((await cli(port, ['consume', 't', '-c', '1'])).stdout).toBe('a\n');
     stop.abort();
-    expect(await produced).toMatchObject({ code: 1, stderr: expect.stringContaining('This run wrote 1 message.') });
+    expect(await produced).toMatchObject({ code: 1, stderr: expect.stringContaining('This run wrote 1 record.') });
   });
 
   test('tail prints the last messages of each partition, and then prints new messages as they arrive', async () => {

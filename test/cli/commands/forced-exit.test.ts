@@ -56,7 +56,7 @@ describe.skipIf(isWindows)('a command whose broker does not respond', () => {
     await expect.poll(() => child.kill('SIGINT')).toBe(false);
 
     expect(await closed).toEqual([null, 'SIGINT']);
-    expect(stderr()).toContain('This run wrote 3 messages.\nUnacknowledged messages may have been written');
+    expect(stderr()).toContain('This run wrote 3 records.\nUnacknowledged records may have been written');
 
     fault.remove();
     const [, file] = /--resume "(.+?)"/.exec(stderr())!;
@@ -74,6 +74,6 @@ describe.skipIf(isWindows)('a command whose broker does not respond', () => {
     await expect.poll(() => child.kill('SIGINT')).toBe(false);
 
     expect(await closed).toEqual([null, 'SIGINT']);
-    expect(stderr()).toContain('the output is incomplete\nThis run printed 0 messages. Repeat the command');
+    expect(stderr()).toContain('the output is incomplete\nThis run printed 0 records. Repeat the command');
   });
 });

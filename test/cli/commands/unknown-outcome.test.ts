@@ -79,7 +79,7 @@ test("emptying a topic reports each partition's outcome if one leader does not r
   const { status, text } = await call(`${url}/topics/t/messages`, 'DELETE');
   expect(status).toBe(503);
   expect(JSON.parse(text)).toMatchObject({
-    detail: expect.stringContaining('messages were deleted in t-0; the outcome is unknown in t-1'),
+    detail: expect.stringContaining('records were deleted in t-0; the outcome is unknown in t-1'),
     partitions: [
       { partition: 0, outcome: 'deleted', earliest: 1 },
       { partition: 1, outcome: 'unknown', error: 'NETWORK_EXCEPTION' },

@@ -92,7 +92,7 @@ test('a dead letter without a copy is not retried from a topic that was recreate
   const origin = { group: 'jobs', topic: 'jobs', partition: '0', offset: '0' };
   const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
   await broker.produce('dlq.jobs', { headers, timestamp });
-  await expect(jobs.retryDeadLetters('all')).rejects.toThrow(/has no copy of its message.* 0 retried/);
+  await expect(jobs.retryDeadLetters('all')).rejects.toThrow(/has no copy of its record.* 0 retried/);
 });
 
 const AUTHORIZER = {
@@ -124,14 +124,14 @@ test("with ACLs, a forged dead letter cannot make an administrator copy a record
   const { jobs, forge } = await startWithSecret();
   await forge('secret', null);
   const retry = jobs.retryDeadLetters('all');
-  await expect(retry).rejects.toThrow(/has no copy of its message.* ACLs.* 0 retried/);
+  await expect(retry).rejects.toThrow(/has no copy of its record.* ACLs.* 0 retried/);
   await expect(retry).rejects.toThrow(/copy\.record\.enable.*max\.message\.bytes.* secret-0 .*forged/);
 });
 
 test('the retry topic takes a large job once a refusal has advised adding it there', async () => {
   const { broker, jobs, forge } = await startWithSecret();
   await forge('secret', null);
-  await expect(jobs.retryDeadLetters('all')).rejects.toThrow('add that message to samsa.retry.jobs');
+  await expect(jobs.retryDeadLetters('all')).rejects.toThrow('add that record to samsa.retry.jobs');
   await broker.produce('samsa.retry.jobs', { value: 'a'.repeat(1_500_000) });
   expect(await broker.records('samsa.retry.jobs')).toHaveLength(1);
 });

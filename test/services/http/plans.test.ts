@@ -86,11 +86,11 @@ test('a busy topic with too many partitions to pin can be emptied, and the plan 
 });
 
 test.each([
-  [{}, { 'retention.ms': 7 }, ['Messages older than 7 ms']],
+  [{}, { 'retention.ms': 7 }, ['Records older than 7 ms']],
   [{}, { 'retention.ms': '30 days' }, []],
-  [{ 'retention.ms': -1 }, { 'retention.ms': null }, ['Messages older than 7 days']],
+  [{ 'retention.ms': -1 }, { 'retention.ms': null }, ['Records older than 7 days']],
   [{}, { 'retention.bytes': '1 MB' }, ['larger than 1 MB']],
-  [{}, { 'cleanup.policy': 'compact' }, ['All but the last message']],
+  [{}, { 'cleanup.policy': 'compact' }, ['All but the last record']],
   [{}, { 'max.message.bytes': '2 MB' }, []],
 ])('with %j, both ways to set %j report the same losses', async (first, configs, losses) => {
   const { call } = await startHttp();
@@ -154,7 +154,7 @@ test('the CLI shows the same losses, and asks again if the plan changes while it
     'topic alter t -c retention.ms=7 --dry-run',
     'config set topic t retention.ms=7 --validate-only',
   ]) {
-    expect((await samsa(line)).stderr).toContain('Messages older than 7 ms will be deleted');
+    expect((await samsa(line)).stderr).toContain('Records older than 7 ms will be deleted');
   }
 
   async function* typing() {
@@ -163,7 +163,7 @@ test('the CLI shows the same losses, and asks again if the plan changes while it
   }
   const stdin = Object.assign(Readable.from(typing(), { highWaterMark: 0 }), { isTTY: true });
   const { code, stderr } = await samsa('topic delete t', { stdin });
-  expect(stderr).toMatch(/t has no messages.*plan has changed.*1 offset so far/s);
+  expect(stderr).toMatch(/t has no records.*plan has changed.*1 offset so far/s);
   expect(code).toBe(1);
   expect((await samsa('topic describe t')).code).toBe(0);
 });

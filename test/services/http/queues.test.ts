@@ -212,7 +212,7 @@ describe('queue state', () => {
     expect(JSON.parse((await cli(broker.port, ['queue', 'list', '--json'])).stdout)).toEqual([
       { queue: 'jobs', waiting: 0, active: 0, delayed: 1, dead: 0, retrying: 1 },
     ]);
-    expect((await cli(broker.port, ['group', 'describe', 'jobs'])).stdout).toContain('1 message being retried');
+    expect((await cli(broker.port, ['group', 'describe', 'jobs'])).stdout).toContain('1 record being retried');
   });
 
   test('lists a retry at its original position while it is scheduled, due and in flight, with its original age', async () => {
@@ -307,7 +307,7 @@ describe('queue state', () => {
     onTestFinished(() => counts.mockRestore());
     expect(await cli(broker.port, ['queue', 'list'])).toMatchObject({
       stdout: expect.stringMatching(/\njobs +- +- +- +- +-\n$/),
-      stderr: 'samsa: cannot count the messages of queue jobs: denied\n',
+      stderr: 'samsa: cannot count the records of queue jobs: denied\n',
     });
   });
 });

@@ -120,5 +120,5 @@ test('a search fails with an error if evaluating it against a single message tak
   vi.spyOn(sandbox, 'run').mockResolvedValueOnce([]).mockRejectedValue(new SandboxError('TIMEOUT', 'too slow'));
   const ports = { clock: reader.clock, slices: new TimeBudget(reader.clock).slices(), sandbox, owner: 'a', memory };
   const limits = { maxMessages: 1, maxBytes: 1, maxWaitMs: 0, rotation: 0 };
-  await expect(search(reader, '/b/', limits, ports)).rejects.toThrow('message 0:7');
+  await expect(search(reader, '/b/', limits, ports)).rejects.toThrow('record 0:7');
 });

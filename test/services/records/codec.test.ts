@@ -184,9 +184,7 @@ test('every interface reports each key or value that it cannot decode, and leave
     const first = `The first is at offset ${offsets[0]} of \\S+: the ${damaged[offsets[0]!]} does not match version 1`;
     for (const flags of ['-e', '-e --search absent']) {
       const { stderr } = await samsa(`consume ${topics.map(({ topic }) => topic).join(' ')} ${flags}`);
-      expect(stderr).toMatch(
-        new RegExp(`^samsa: ${offsets.length * topics.length} messages could not .*${first}.*\n$`),
-      );
+      expect(stderr).toMatch(new RegExp(`^samsa: ${offsets.length * topics.length} records could not .*${first}.*\n$`));
     }
   });
   await fc.assert(property, ONCE);

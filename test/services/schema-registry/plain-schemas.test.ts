@@ -492,7 +492,7 @@ test('a search counts binary values that it cannot read, and says how to name th
   expect(undecoded).toBe(2);
   expect(hints).toEqual([expect.stringContaining('samsa schema use t FILE')]);
   const { stderr } = await cli(broker.port, ['consume', 't', '-e', '--search', '424242']);
-  expect(stderr).toMatch(/samsa schema use t FILE.*--plain-schema.*\n.*2 messages could not be decoded/);
+  expect(stderr).toMatch(/samsa schema use t FILE.*--plain-schema.*\n.*2 records could not be decoded/);
 });
 
 describe('samsa produce', () => {

@@ -248,7 +248,7 @@ describe('a search counts the records that it cannot decode', () => {
     // The CLI has a higher size limit.
     expect(await searchInCli('t', 'city:Graz')).toEqual({
       offsets: [0, 1],
-      stderr: expect.stringContaining('3 messages could not be decoded'),
+      stderr: expect.stringContaining('3 records could not be decoded'),
     });
     expect((await searchInCli('t', 'city:Graz', '--no-decode')).stderr).toBe('');
   });
@@ -258,7 +258,7 @@ describe('a search counts the records that it cannot decode', () => {
 
     expect(await searchOverHttp('t', 'city:Graz')).toEqual({ offsets: [], undecoded: 1 });
     expect(await searchOverHttp('t', 'Graz')).toEqual({ offsets: [0], undecoded: 0 });
-    expect((await searchInCli('t', 'city:Graz')).stderr).toContain('1 message could not be decoded');
+    expect((await searchInCli('t', 'city:Graz')).stderr).toContain('1 record could not be decoded');
   });
 
   test('also if the registry is off', async () => {

@@ -111,7 +111,7 @@ export async function search(
 
 function toSearchError(cause: SandboxError, first: ConsumedMessage | undefined): KafkaError {
   if (cause.code === 'QUEUE_FULL') return new KafkaError('BROKER_NOT_AVAILABLE', cause.message, { cause });
-  const where = first === undefined ? '' : ` at or after message ${first.partition}:${first.offset}`;
+  const where = first === undefined ? '' : ` at or after record ${first.partition}:${first.offset}`;
   const message = `the search is too expensive${where}: ${cause.message}; use a simpler regular expression`;
   return new KafkaError('INVALID_REQUEST', message, { cause });
 }

@@ -39,7 +39,7 @@ export function parseJsonLine(line: Buffer, where: string): JsonLine {
   const isBinary = !isUtf8(line) && line.includes('"tstype":');
   const text = isBinary ? decodeLatin1(line, where) : decodeText(line, where);
   if (text.startsWith('[')) {
-    throw new SyntaxError(`${where} starts a JSON array; put one message on each line, as jq -c ".[]" does`);
+    throw new SyntaxError(`${where} starts a JSON array; put one record on each line, as jq -c ".[]" does`);
   }
 
   let value: unknown;

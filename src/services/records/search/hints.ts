@@ -90,17 +90,17 @@ export class ResultHints {
 
 function hintsAbout({ field, wanted, written, nearMiss }: FieldTerm): string[] {
   if (nearMiss === 'type' && wanted.kind === 'comparison') {
-    if (!Number.isNaN(Number(wanted.bound))) return [`"${field}" is a number in no searched message. ${COMPARE_WITH}.`];
+    if (!Number.isNaN(Number(wanted.bound))) return [`"${field}" is a number in no searched record. ${COMPARE_WITH}.`];
     const time = timeOf(wanted.bound);
     if (time === undefined) return [`"${written}" has no valid date. ${COMPARE_WITH}.`];
     return [
-      `"${field}" is a date in no searched message. If it holds milliseconds since 1970, ` +
+      `"${field}" is a date in no searched record. If it holds milliseconds since 1970, ` +
         `compare it with a number: ${wanted.bound} is ${time.seconds * 1000}.`,
     ];
   }
 
   const missing =
-    `No searched message has a field or header named "${field}". ` +
+    `No searched record has a field or header named "${field}". ` +
     'Names are case-sensitive, and a nested field needs its full path, such as parent.child.';
   // The suggestion is a hint of its own, because the console shows only the hints that all pages of a search have.
   return Array.isArray(nearMiss) ? [missing, `Did you mean "${nearMiss.join('" or "')}"?`] : [missing];

@@ -20,7 +20,7 @@ import { route } from '../../route.ts';
 type PartitionOutcome = FromSchema<typeof deletedMessages>['partitions'][number];
 
 const SUMMARIES = {
-  deleted: 'messages were deleted in',
+  deleted: 'records were deleted in',
   rejected: 'nothing was deleted in',
   unknown: 'the outcome is unknown in',
 } as const;
@@ -50,7 +50,7 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
     operationId: 'deleteMessages',
     summary: 'Empty a topic or a partition',
     description:
-      'The topic, its configs and the committed offsets are kept. Offsets are not reset for new messages. ' +
+      'The topic, its configs and the committed offsets are kept. Offsets are not reset for new records. ' +
       'Without `before`, the deletion stops at the first record of an open transaction. ' +
       'Unless all partitions succeed, the response is an error. If the deletion was attempted, its `partitions` has the outcome of each one.',
     params: topicParams,
