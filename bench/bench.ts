@@ -7,6 +7,7 @@
  *   --rounds N           measured runs per broker (5)
  *   --seconds S          length of a measured run (3), unless the scenario sets its own
  *   --warmup S           unmeasured start of each run (1); 0 also skips the warm-up of the brokers
+ *   --paths REGEX        the paths of `interfaces` to run, with their baselines
  *   --json FILE          where the results are saved after every scenario (.cache/bench/results.json)
  *   --check              fails if a guard of bench/guards.ts is violated or was not measured; implies --in-memory
  *   --from FILE          runs nothing: prints, and with --check checks, saved results
@@ -43,6 +44,7 @@ const { values: options, positionals } = parseArgs({
     'in-memory': { type: 'boolean', default: false },
     folder: { type: 'string' },
     profile: { type: 'string' },
+    paths: { type: 'string' },
     list: { type: 'boolean', default: false },
   },
 });
@@ -83,7 +85,7 @@ async function runAll(): Promise<Results> {
   const how = {
     against: against === 'none' ? [] : against.split(','),
     rounds: Number(options.rounds),
-    timing: { seconds: Number(options.seconds), warmupSeconds: Number(options.warmup) },
+    timing: { seconds: Number(options.seconds), warmupSeconds: Number(options.warmup), paths: options.paths },
     where: {
       folder: options.folder ?? (isInMemory ? MEMORY : tmpdir()),
       isDurable: !isInMemory,

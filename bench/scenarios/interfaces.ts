@@ -27,7 +27,7 @@ export default {
   title: 'Each interface: milliseconds for 10 records, and CPU seconds per million',
   isCold: true,
   maxRounds: 3,
-  async run(name, { seconds }, { folder, isDurable, profile }) {
+  async run(name, { seconds, paths = '' }, { folder, isDurable, profile }) {
     // Apache Kafka has none of these interfaces.
     if (isKafka(name)) return {};
     aptInstall('kcat');
@@ -53,7 +53,7 @@ export default {
       large: jobOf('large', shape, seconds * RECORDS_PER_SECOND[shape]),
     });
     try {
-      return await measureAll({ nested: jobsOf('nested'), wide: jobsOf('wide') });
+      return await measureAll(selected(new RegExp(paths)), { nested: jobsOf('nested'), wide: jobsOf('wide') });
     } finally {
       await Promise.all([browser.close(), embedded.close(), broker.close()]);
     }
@@ -63,9 +63,20 @@ export default {
 /** `first` is not measured. It makes the broker load the code of a path. */
 type Jobs = Record<'first' | 'small' | 'large', Job>;
 
-async function measureAll(jobs: Record<Shape, Jobs>): Promise<Figures> {
+/** Returns the matching paths and their baselines. A path that reads needs the one that has written its topic. */
+function selected(pattern: RegExp): Path[] {
+  const all = [...cliPaths, ...httpPaths, ...libraryPaths];
+  const chosen = new Set(all.filter(({ name }) => pattern.test(name)));
+  // The loop also visits the paths that it adds.
+  for (const { baseline } of chosen) {
+    for (const path of all) if (path.name === baseline) chosen.add(path);
+  }
+  return all.filter((path) => chosen.has(path));
+}
+
+async function measureAll(paths: readonly Path[], jobs: Record<Shape, Jobs>): Promise<Figures> {
   const figures: Figures = {};
-  for (const path of [...cliPaths, ...httpPaths, ...libraryPaths]) {
+  for (const path of paths) {
     const { name, baseline, shape = 'nested' } = path;
     await measure(path, jobs[shape].first);
     const small = await measure(path, jobs[shape].small);

@@ -8,6 +8,8 @@ import type { Figures } from './table.ts';
 export interface Timing {
   readonly warmupSeconds: number;
   readonly seconds: number;
+  /** A regular expression for the paths that `interfaces` runs. Default: all. */
+  readonly paths?: string | undefined;
 }
 
 export interface Stoppable {
