@@ -217,6 +217,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
 
   async #wipe(): Promise<void> {
     const controller = await this.#controller();
+    const before = this.#image();
     for (const { broker } of this.running()) broker.beforeReset();
     // Create the topics in the same event loop iteration as the reset, before another client can auto-create them with a
     // different partition count.
@@ -225,7 +226,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
       controller.runInit('createTopics'),
       createMissingTopics(this.link, this.#parts.topics),
     ]);
-    this.#parts.earlierTopics.add(gone);
+    this.#parts.earlierTopics.add(gone, before);
     // Otherwise a broker could still report the records of a deleted topic, and the init state's records would not be
     // written.
     await this.syncMetadata();

@@ -1,6 +1,7 @@
 import { FETCH } from '../../protocol/schema/01-fetch.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-group-heartbeat.ts';
 import { SHARE_GROUP_HEARTBEAT } from '../../protocol/schema/76-share-group-heartbeat.ts';
+import { STREAMS_GROUP_HEARTBEAT } from '../../protocol/schema/88-streams-group-heartbeat.ts';
 import type { InterceptedRequest } from '../broker/dispatch/dispatcher.ts';
 import { consumerWaitMs } from '../broker/handlers/shared/consumer-wait.ts';
 import { isReplication } from './connected-consumers.ts';
@@ -8,6 +9,7 @@ import { isReplication } from './connected-consumers.ts';
 const FIRST_WAIT_MS = 2;
 /** Only for the Java client, because librdkafka uses the interval as its request timeout too. */
 const HEARTBEAT_INTERVAL_MS = 100;
+const HEARTBEATS = [CONSUMER_GROUP_HEARTBEAT, SHARE_GROUP_HEARTBEAT, STREAMS_GROUP_HEARTBEAT];
 const JAVA_CLIENT = 'apache-kafka-java';
 
 /** Shortens the waits whose length the broker chooses, and for which a test would wait too. */
@@ -22,7 +24,7 @@ export class ShortWaits {
     if (context.clientPort === 0 || isReplication(observed)) return;
     // Wrapping each fetch with `around` would move its records to the old generation (ADR 0006).
     if (observed.is(FETCH)) context.session.fetchWaitMs = this.#fetchWaitMs(intercepted, observed.request);
-    const isHeartbeat = observed.is(CONSUMER_GROUP_HEARTBEAT) || observed.is(SHARE_GROUP_HEARTBEAT);
+    const isHeartbeat = HEARTBEATS.some(([request]) => request === observed.api.request);
     if (isHeartbeat && context.session.softwareName === JAVA_CLIENT) shortenHeartbeatInterval(intercepted);
   }
 

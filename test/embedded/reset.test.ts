@@ -3,7 +3,9 @@ import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ConfigResourceType } from '../../protocol/constants.ts';
+import { ErrorCode } from '../../protocol/errors.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
+import { API_VERSIONS } from '../../protocol/schema/18-api-versions.ts';
 import {
   getTelemetrySubscriptionsRequest,
   getTelemetrySubscriptionsResponse,
@@ -78,6 +80,36 @@ describe('reset', () => {
       await Promise.all(asked);
       expect(await partitions()).toBe(3);
     }
+  });
+
+  test('recreates the topic of a producer that knows only its ID from several resets ago', async () => {
+    const broker = await started();
+    const client = await connected(broker);
+    await broker.createTopic('t');
+    const { topicId } = await broker.getTopicMetadata('t');
+    await broker.reset();
+    await broker.createTopic('t');
+    await broker.reset();
+
+    const topicData = [{ topicId, partitionData: [{ index: 0, records: batch('x') }] }];
+    await client.request(api.produce, 13, { acks: -1, timeoutMs: NEVER_MS, topicData });
+    expect(await broker.topics()).toEqual(['t']);
+  });
+
+  test.each([
+    ['apache-kafka-java', ErrorCode.NOT_LEADER_OR_FOLLOWER],
+    ['kgo', ErrorCode.UNKNOWN_TOPIC_ID],
+  ])('gives a fetch of %s by an old topic ID the error %i', async (clientSoftwareName, errorCode) => {
+    const broker = await started({ topics: { t: 1 } });
+    const client = await connected(broker);
+    await client.request(API_VERSIONS, 3, { clientSoftwareName, clientSoftwareVersion: '1' });
+    const { topicId } = await broker.getTopicMetadata('t');
+    await broker.reset();
+
+    const topics = [{ topicId, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }];
+    const full = await client.request(api.fetch, 13, { sessionEpoch: 0, topics });
+    const incremental = await client.request(api.fetch, 13, { sessionId: full.sessionId, sessionEpoch: 1 });
+    expect([full, incremental]).toMatchObject(Array(2).fill({ responses: [{ partitions: [{ errorCode }] }] }));
   });
 
   test('does not allow producers to auto-create a topic that is explicitly deleted after the reset', async () => {

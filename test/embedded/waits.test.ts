@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DESCRIBE_GROUPS } from '../../protocol/schema/15-describe-groups.ts';
 import { API_VERSIONS } from '../../protocol/schema/18-api-versions.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-group-heartbeat.ts';
+import { STREAMS_GROUP_HEARTBEAT } from '../../protocol/schema/88-streams-group-heartbeat.ts';
 import { launchCluster } from '../../src/embedded/cluster/launch-cluster.ts';
 import { launchBroker } from '../../src/embedded/launch-broker.ts';
 import type { ClusterBroker, EmbeddedBroker, EmbeddedCluster } from '../../src/index.ts';
@@ -146,4 +147,15 @@ test.each([
   const member = { groupId, memberId: 'a-member', rebalanceTimeoutMs: NEVER_MS, topicPartitions: [] };
   const response = await client.request(CONSUMER_GROUP_HEARTBEAT, 1, { ...member, subscribedTopicNames: [] });
   expect(response).toMatchObject({ errorCode: 0, heartbeatIntervalMs: intervalMs });
+});
+
+test('Kafka Streams gets a heartbeat interval of 100 ms in a streams group', async () => {
+  await using broker = await launchBroker({ topics });
+  const client = await connected(broker);
+  await client.request(API_VERSIONS, 3, { clientSoftwareName: 'apache-kafka-java', clientSoftwareVersion: '1' });
+  const topology = { epoch: 0, subtopologies: [{ subtopologyId: '0', sourceTopics: ['orders'] }] };
+  const tasks = { activeTasks: [], standbyTasks: [], warmupTasks: [] };
+  const member = { groupId, memberId: 'a-member', processId: 'a-process', rebalanceTimeoutMs: NEVER_MS };
+  const response = await client.request(STREAMS_GROUP_HEARTBEAT, 0, { ...member, ...tasks, topology });
+  expect(response).toMatchObject({ errorCode: 0, heartbeatIntervalMs: 100 });
 });
