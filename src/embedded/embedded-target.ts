@@ -26,6 +26,7 @@ import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import { saveCompiledCode } from '../common/platform/save-code.ts';
 import { codedError } from '../common/text/coded-errors.ts';
 import type { DecodedMessage as JsonMessage } from '../services/schema-registry/wire.ts';
+import { type ClientLibrary, clientConfig } from './client-configs.ts';
 import type { ClusterBroker } from './cluster/cluster-node.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
 import { type DecodedMessage, toDecoded } from './decoded-message.ts';
@@ -185,7 +186,8 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
    */
   async reset(): Promise<void> {
     this.#expectOpen();
-    return this.#resets.run(() => this.#parts.faults.expectations.verifyAfter(() => this.#reset()));
+    const reset = (): Promise<void> => this.#parts.timerHint.during(() => this.#reset());
+    return this.#resets.run(() => this.#parts.faults.expectations.verifyAfter(reset));
   }
 
   async #reset(): Promise<void> {
@@ -325,6 +327,22 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   /** `host:port` of each broker, separated by commas, for `bootstrap.servers`. */
   get bootstrapServers(): string {
     return this.addresses.join(',');
+  }
+
+  /** Your consumer config, with the address and with short timers, so that a test does not wait for heartbeats or commits. */
+  consumerConfig<Own extends object>(library: ClientLibrary, own: Own): Own {
+    return clientConfig(this.bootstrapServers, library, 'consumer', own);
+  }
+
+  /** Like `consumerConfig`, for a producer. */
+  producerConfig<Own extends object>(library: ClientLibrary, own?: Own): Own;
+  producerConfig(library: ClientLibrary, own: object = {}): object {
+    return clientConfig(this.bootstrapServers, library, 'producer', own);
+  }
+
+  /** @internal Names a client setting for which a test has waited, if there is one. */
+  get timerHint(): string | undefined {
+    return this.#parts.timerHint.text;
   }
 
   /** `http://host:port` of a running broker's first entry in `http.listeners`. Throws if HTTP is not enabled. */
@@ -499,11 +517,12 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
    * check that a record had no effect, send a second record to the same partition, and wait for its effect instead.
    */
   waitForConsumerGroup(groupId: string, options?: number | WaitOptions): Promise<CommittedOffset[]> {
-    return this.waitFor(async () => {
+    const check = async (): Promise<CommittedOffset[]> => {
       const { checkCaughtUp } = await import('./caught-up.ts');
       await checkCaughtUp(this.#openLink(), this.#parts.wallClock, groupId);
       return this.committedOffsets(groupId);
-    }, options);
+    };
+    return this.#parts.timerHint.during(() => this.waitFor(check, options), groupId);
   }
 
   /** Waits until a queue has no waiting, active or delayed messages, and resolves to its counts. */
@@ -544,7 +563,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
 
   async #runScenario(run: (scenarios: typeof Scenarios, cluster: Cluster) => Promise<void>): Promise<void> {
     const scenarios = await import('./faults/scenarios.ts');
-    return this.#inRealTime((cluster) => run(scenarios, cluster));
+    return this.#parts.timerHint.during(() => this.#inRealTime((cluster) => run(scenarios, cluster)));
   }
 
   /** Runs `work` with a client whose timeouts are not affected by `clock.advance`. */
@@ -649,6 +668,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
     const given = typeof options === 'object' ? options : { timeout: options };
     const wait = { timeout: this.waitTimeoutMs, ...readOptions('waitFor', given, WAIT_OPTIONS) };
     const explain = (failure: unknown): Promise<void> => this.#findings.explain(failure);
-    return waitFor({ ...this.#parts, expectOpen: this.#expectOpen, explain }, callback, wait);
+    const watched = { ...this.#parts, expectOpen: this.#expectOpen, explain };
+    return this.#parts.timerHint.during(() => waitFor(watched, callback, wait));
   }
 }

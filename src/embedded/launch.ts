@@ -76,6 +76,7 @@ export async function launch(
   const { promise: failed, resolve: resolveFailed } = Promise.withResolvers<BrokerFailedError>();
 
   const intercept = inOrder([
+    parts.timerHint,
     parts.consumers,
     ...faults,
     heartbeats.behind(faults),

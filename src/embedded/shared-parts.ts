@@ -18,6 +18,7 @@ import type { KafkaRelease } from './releases/kafka-release.ts';
 import { loadRelease } from './releases/load-release.ts';
 import type { InternalOptions, Settings, StartOptions } from './start-options.ts';
 import { newTopics } from './start-topics.ts';
+import { TimerHint } from './timer-hint.ts';
 
 /** What the brokers of an embedded target share. It outlives each of them. */
 export interface SharedParts {
@@ -36,6 +37,7 @@ export interface SharedParts {
   readonly schemaIds: IssuedSchemaIds;
   readonly consumers: ConnectedConsumers;
   readonly heartbeats: Heartbeats;
+  readonly timerHint: TimerHint;
   readonly diagnostics: TestDiagnostics;
   readonly defersHttp: boolean;
   readonly logger: Logger;
@@ -53,6 +55,9 @@ export async function createSharedParts(
   const registry = options.schemaRegistry ? { 'schema.registry.listeners': 'http://127.0.0.1:0' } : {};
   const clock = new AdjustableClock(wallClock);
   const watchers = new Set<() => void>();
+  const logger = loggerOf(options.logger ?? silentLogger);
+  const warn = (text: string): void =>
+    options.logger === undefined ? process.emitWarning(text, 'SamsaWarning') : logger.warn({}, text);
 
   return {
     settings: { ...defaults, ...registry, ...configs },
@@ -66,6 +71,7 @@ export async function createSharedParts(
     schemaIds: new IssuedSchemaIds(),
     consumers: new ConnectedConsumers(consumerClock ?? new SystemClock()),
     heartbeats: new Heartbeats(consumerClock ?? wallClock),
+    timerHint: new TimerHint(consumerClock ?? wallClock, warn),
     diagnostics: {
       trace: new TraceLog(),
       findings: new FindingLog(),
@@ -73,7 +79,7 @@ export async function createSharedParts(
       needs: release?.needs,
     },
     defersHttp: options.defersHttp ?? false,
-    logger: loggerOf(options.logger ?? silentLogger),
+    logger,
     watchers,
     changed() {
       for (const callback of watchers) callback();

@@ -70,6 +70,18 @@ describe('test mode with a single broker', () => {
   const produce = (...records: object[]) => samsa.call('POST /topics/orders/records', { records });
   const HELLO = { topic: 'greetings', value: 'Hello' };
 
+  test('hands out client configs, without a heartbeat interval where the broker chooses it', async () => {
+    const classic = await samsa.call('GET /client-configs/librdkafka/consumer');
+    const address = { 'bootstrap.servers': samsa.ready.bootstrapServers };
+    expect(classic.body).toMatchObject({ ...address, 'heartbeat.interval.ms': 25 });
+
+    const newer = await samsa.call('GET /client-configs/librdkafka/consumer?groupProtocol=consumer');
+    expect(newer.body).toEqual({ ...classic.body, 'heartbeat.interval.ms': undefined, 'group.protocol': 'consumer' });
+
+    const refused = await samsa.call('GET /client-configs/librdkafka/streams');
+    expect(refused).toMatchObject({ status: 400, body: { code: 'INVALID_ARGUMENT' } });
+  });
+
   test('decodes records, takes an offset as a string, and rounds no config value', async () => {
     const records = [{ value: { json: 5 } }, { value: { json: 6 } }];
     await samsa.call('POST /topics/orders/records', { records, valueSchema: { schema: '"long"' } });

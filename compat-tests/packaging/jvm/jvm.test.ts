@@ -133,6 +133,13 @@ test('tests that were written for @EmbeddedKafka pass', async () => {
   assert.equal(log.match(/^ok /gm)?.length, 8, log);
 });
 
+test("a Spring application's factories get the short timers that they do not set", async () => {
+  const { code, log } = await java([jars()], [`-Dsamsa.executable=${join(home, name)}`, 'RunTests', 'timers']).exited;
+  assert.equal(code, 0);
+  assert.doesNotMatch(log, /^not ok /m);
+  assert.equal(log.match(/^ok /gm)?.length, 3, log);
+});
+
 test("the README's code samples match files that are tested, and the failover example is at most 20 lines long", () => {
   const squeeze = (text: string) => text.replace(/^ +/gm, '');
   const tested = [

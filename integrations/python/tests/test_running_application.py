@@ -3,7 +3,7 @@
 import asyncio
 import threading
 import time
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import aiokafka
 import confluent_kafka
@@ -221,3 +221,31 @@ def test_a_second_record_shows_that_the_first_was_handled_although_it_was_commit
             may_finish.set()
         wait_until(lambda: b"marker" in handled)
         assert handled == [b"free", b"marker"]
+
+
+def test_the_handed_out_config_suits_each_client(samsa):
+    samsa.produce("orders", "tea")
+    earliest = {"auto.offset.reset": "earliest"}
+    for protocol in ["classic", "consumer"]:
+        own = {"group.id": protocol, "group.protocol": protocol, **earliest}
+        config = samsa.consumer_config("confluent-kafka", own)
+        assert ("heartbeat.interval.ms" in config) == (protocol == "classic")
+        with closing(confluent_kafka.Consumer(config)) as consumer:
+            consumer.subscribe(["orders"])
+            assert consumer.poll(TIMEOUT_S).value() == b"tea"
+
+    config = samsa.consumer_config("kafka-python", group_id="sync", auto_offset_reset="earliest", retry_backoff_ms=7)
+    assert config["retry_backoff_ms"] == 7
+    with closing(kafka.KafkaConsumer("orders", **config)) as consumer:
+        assert next(consumer).value == b"tea"
+    with closing(kafka.KafkaProducer(**samsa.producer_config("kafka-python"))) as producer:
+        assert producer.send("invoices", b"3").get(TIMEOUT_S).offset == 0
+
+    async def use_aiokafka():
+        config = samsa.consumer_config("aiokafka", group_id="async", auto_offset_reset="earliest")
+        async with aiokafka.AIOKafkaConsumer("orders", **config) as consumer:
+            assert (await consumer.getone()).value == b"tea"
+        async with aiokafka.AIOKafkaProducer(**samsa.producer_config("aiokafka")) as producer:
+            assert (await producer.send_and_wait("invoices", b"4")).offset == 1
+
+    asyncio.run(use_aiokafka())

@@ -9,6 +9,7 @@ import { fromJson, type Json, toJson } from '../../../protocol/json.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 import { apiName } from '../../broker/dispatch/request-stats.ts';
 import { didYouMean } from '../../common/text/closest-name.ts';
+import { clientConfig } from '../../embedded/client-configs.ts';
 import type { ClusterBroker } from '../../embedded/cluster/cluster-node.ts';
 import type { EmbeddedCluster } from '../../embedded/cluster/embedded-cluster.ts';
 import type { EmbeddedBroker } from '../../embedded/embedded-broker.ts';
@@ -47,6 +48,7 @@ type Timed = { readonly timeoutMs?: unknown };
 type OfGroup = { readonly group: string };
 type OfTopic = { readonly topic: string };
 type OfNode = { readonly nodeId?: unknown };
+type ConfigRequest = { readonly library: string; readonly role: string; readonly groupProtocol?: unknown };
 type OfFault = { readonly id: string };
 
 const route = (operation: string, fields: Route['fields'], handle: Route['handle']): Route => ({
@@ -66,6 +68,11 @@ export function controlRoutes({ target, status, stop }: ControlOptions): Route[]
     route('POST /shutdown', [], () => {
       stop();
       target.faults.verify();
+    }),
+    route('GET /client-configs/{library}/{role}', ['groupProtocol'], (request: ConfigRequest) => {
+      const { library, role, groupProtocol } = request;
+      const own = groupProtocol === undefined ? {} : { 'group.protocol': stringOf('groupProtocol', groupProtocol) };
+      return clientConfig(target.bootstrapServers, library, role, own);
     }),
     route('GET /clock', [], () => ({ now: target.clock.now() })),
     route('POST /clock/advance', ['ms'], async ({ ms }: { ms: unknown }) => {
@@ -95,8 +102,9 @@ export function controlRoutes({ target, status, stop }: ControlOptions): Route[]
  * Describes the addresses of the broker or cluster, in the same form as the JSON line that is printed when it is ready.
  */
 export function describe(target: Target) {
-  const { bootstrapServers, brokers } = target;
-  return { bootstrapServers, ...urlsOf(target), brokers: brokers.map(describeBroker) };
+  const { bootstrapServers, brokers, timerHint } = target;
+  const described = { bootstrapServers, ...urlsOf(target), brokers: brokers.map(describeBroker) };
+  return timerHint === undefined ? described : { ...described, timerHint };
 }
 
 function describeBroker(broker: ClusterBroker) {

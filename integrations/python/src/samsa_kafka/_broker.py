@@ -31,6 +31,8 @@ Configs = Mapping[str, str | int | float | bool]
 Offsets = dict[tuple[str, int], int]
 """Offsets by topic and partition."""
 
+Library = Literal["confluent-kafka", "kafka-python", "aiokafka"]
+
 DEFAULT_TIMEOUT_S = 10.0
 
 
@@ -203,6 +205,26 @@ class Broker:
     def log(self) -> str:
         """The latest lines that Samsa has logged since the last reset."""
         return "".join(self._process.log)
+
+    def consumer_config(self, library: Library, own: Mapping[str, Any] | None = None, /, **more: Any) -> dict[str, Any]:
+        """Your consumer config, with the address and short timers, so that tests wait for no heartbeat or commit.
+
+        Your own settings win. Pass them as a dict for confluent-kafka, and as keyword arguments for the others.
+        """
+        return self._client_config(library, "consumer", {**(own or {}), **more})
+
+    def producer_config(self, library: Library, own: Mapping[str, Any] | None = None, /, **more: Any) -> dict[str, Any]:
+        """Like `consumer_config`, for a producer."""
+        return self._client_config(library, "producer", {**(own or {}), **more})
+
+    def _client_config(self, library: Library, role: str, own: dict[str, Any]) -> dict[str, Any]:
+        return {**self._call("GET", "client-configs", library, role, groupProtocol=own.get("group.protocol")), **own}
+
+    @property
+    def timer_hint(self) -> str | None:
+        """Names the client setting for which a reset or a wait has idled, if there is one."""
+        hint: str | None = self._call("GET").get("timerHint")
+        return hint
 
     def reset(self) -> None:
         """Removes all data and faults, restarts and reconnects all brokers, and applies the `init` file again.

@@ -12,6 +12,7 @@ from ._broker import DEFAULT_TIMEOUT_S, Broker, Cluster, start_broker, start_clu
 from ._errors import SamsaAssertionError, SamsaError
 
 _BROKERS = pytest.StashKey[set[Broker]]()
+_HINTS = pytest.StashKey[list[str]]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -41,6 +42,7 @@ def samsa_session(pytestconfig: pytest.Config) -> Iterator[Broker]:
     """The broker behind `samsa`, for fixtures with a wider scope. Override it to use other options."""
     with start_broker(**_options(pytestconfig)) as broker:
         yield broker
+        _keep_hint(broker, pytestconfig)
 
 
 @pytest.fixture(scope="session")
@@ -48,6 +50,19 @@ def samsa_cluster_session(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     """The cluster behind `samsa_cluster`, for fixtures with a wider scope. Override it to use other options."""
     with start_cluster(int(_number(pytestconfig, "samsa_brokers") or 3), **_options(pytestconfig)) as cluster:
         yield cluster
+        _keep_hint(cluster, pytestconfig)
+
+
+def _keep_hint(broker: Broker, config: pytest.Config) -> None:
+    # A warning could fail the run, depending on the speed of the machine.
+    with suppress(SamsaError):
+        if hint := broker.timer_hint:
+            config.stash.setdefault(_HINTS, []).append(hint)
+
+
+def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> None:
+    for hint in config.stash.get(_HINTS, []):
+        terminalreporter.write_line(f"Samsa: {hint}")
 
 
 @pytest.hookimpl(hookwrapper=True)

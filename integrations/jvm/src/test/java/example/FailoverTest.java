@@ -7,7 +7,6 @@ import dev.samsa.junit.KafkaRecord;
 import dev.samsa.junit.SamsaCluster;
 import dev.samsa.junit.SamsaTest;
 import java.util.List;
-import java.util.Map;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
@@ -17,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class FailoverTest {
   @Test
   void noOrderIsLostWhenTheLeaderDies(SamsaCluster cluster) throws Exception {
-    Map<String, Object> config = Map.of("bootstrap.servers", cluster.bootstrapServers());
+    var config = cluster.producerProperties();
     try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
       producer.send(new ProducerRecord<>("orders", "tea")).get();
       int leader = cluster.leaderOf("orders", 0).nodeId();

@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.samsa.junit.Fault;
 import dev.samsa.junit.SamsaBroker;
 import dev.samsa.junit.SamsaTest;
-import java.util.Map;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
@@ -17,7 +16,7 @@ class OrderTest {
   void anOrderSurvivesALeaderChange(SamsaBroker samsa) throws Exception {
     var fault = samsa.inject(Fault.error("NOT_LEADER_OR_FOLLOWER").api("Produce").count(1));
 
-    Map<String, Object> config = Map.of("bootstrap.servers", samsa.bootstrapServers());
+    var config = samsa.producerProperties();
     try (var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
       producer.send(new ProducerRecord<>("orders", "tea")).get();
     }

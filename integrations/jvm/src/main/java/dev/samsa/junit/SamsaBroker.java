@@ -61,6 +61,44 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     return process.ready.string("bootstrapServers");
   }
 
+  /**
+   * Returns your consumer properties, with the address and with short timers, so that a test waits for no heartbeat or
+   * commit. Your own properties win. Include {@code group.protocol} in them, because it decides which timers exist.
+   */
+  public Properties consumerProperties(Map<String, ?> own) {
+    return clientProperties("consumer", own);
+  }
+
+  /** Returns the address and short timers for a producer. */
+  public Properties producerProperties() {
+    return producerProperties(Map.of());
+  }
+
+  /** Like {@link #consumerProperties}, for a producer. */
+  public Properties producerProperties(Map<String, ?> own) {
+    return clientProperties("producer", own);
+  }
+
+  /** Like {@link #consumerProperties}, for Kafka Streams. */
+  public Properties streamsProperties(Map<String, ?> own) {
+    return clientProperties("streams", own);
+  }
+
+  private Properties clientProperties(String role, Map<String, ?> own) {
+    var properties = new Properties();
+    properties.putAll(clientConfig(role, own.get("group.protocol")));
+    properties.putAll(own);
+    return properties;
+  }
+
+  /** The values are strings, because Kafka's clients refuse a long for a config that is an int. */
+  Map<String, Object> clientConfig(String role, Object groupProtocol) {
+    var query = groupProtocol == null ? "" : "?groupProtocol=" + encode(groupProtocol.toString());
+    var config = process.get("/client-configs/java/" + role + query).fields();
+    config.replaceAll((name, value) -> value.toString());
+    return config;
+  }
+
   /** Returns the URL of the HTTP API and the console of the first running broker. */
   public String httpUrl() {
     return process.get("/").string("httpUrl");

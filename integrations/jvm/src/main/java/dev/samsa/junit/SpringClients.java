@@ -27,11 +27,7 @@ final class SpringClients {
       }
       // Clients cannot close while faults hold their requests.
       broker.recover();
-      var containers = new ArrayList<>(beans(context, MessageListenerContainer.class));
-      for (var registry : beans(context, KafkaListenerEndpointRegistry.class)) {
-        containers.addAll(registry.getListenerContainers());
-      }
-      var running = containers.stream().distinct().filter(MessageListenerContainer::isRunning).toList();
+      var running = containers(context).stream().distinct().filter(MessageListenerContainer::isRunning).toList();
       CompletableFuture.allOf(running.stream().map(SpringClients::stop).toArray(CompletableFuture[]::new)).join();
       try {
         beans(context, ProducerFactory.class).forEach(ProducerFactory::reset);
@@ -44,13 +40,21 @@ final class SpringClients {
     };
   }
 
+  static Collection<MessageListenerContainer> containers(ApplicationContext context) {
+    var containers = new ArrayList<>(beans(context, MessageListenerContainer.class));
+    for (var registry : beans(context, KafkaListenerEndpointRegistry.class)) {
+      containers.addAll(registry.getListenerContainers());
+    }
+    return containers;
+  }
+
   private static CompletableFuture<Void> stop(MessageListenerContainer container) {
     var stopped = new CompletableFuture<Void>();
     container.stop(() -> stopped.complete(null));
     return stopped.orTimeout(1, TimeUnit.MINUTES);
   }
 
-  private static <T> Collection<T> beans(ApplicationContext context, Class<T> type) {
+  static <T> Collection<T> beans(ApplicationContext context, Class<T> type) {
     return context.getBeansOfType(type, false, false).values();
   }
 }

@@ -43,6 +43,7 @@ final class SpringCustomizerFactory implements ContextCustomizerFactory {
       context.getEnvironment().getPropertySources().addFirst(new MapPropertySource(BEAN_NAME, properties));
       if (SamsaExtension.isPresent("org.springframework.kafka.core.KafkaAdmin")) {
         SpringClients.restartOnReset(broker, context);
+        SpringTimers.register(broker, context);
       }
     }
 
