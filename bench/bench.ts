@@ -51,9 +51,7 @@ const { values: options, positionals } = parseArgs({
 
 const isInMemory = options['in-memory'] || options.check;
 const wantsAll = isInMemory || options.list || options.from !== undefined;
-const scenarios = await loadScenarios(
-  positionals.length > 0 || wantsAll ? positionals : [...DEFAULT_SCENARIOS, 'test-file'],
-);
+const scenarios = await loadScenarios(positionals.length > 0 || wantsAll ? positionals : DEFAULT_SCENARIOS);
 // Users meet the interfaces and the test broker with their defaults, so a run of all scenarios in memory leaves them out.
 if (isInMemory && positionals.length === 0) for (const name of ['interfaces', 'test-file']) scenarios.delete(name);
 if (options.list) {
@@ -62,11 +60,13 @@ if (options.list) {
   const published = join(root, 'docs', 'concepts', 'performance');
   const results = readResults(join(published, 'results.json'));
   const defaults = readResults(join(published, 'defaults.json'));
+  const testFile = readResults(join(published, 'test-file.json'));
   checkPublishable(results);
-  checkPublishable(defaults, [...DEFAULT_SCENARIOS, ...('test-file' in defaults.scenarios ? ['test-file'] : [])]);
+  checkPublishable(defaults, DEFAULT_SCENARIOS);
+  checkPublishable(testFile, ['test-file']);
   writeFileSync(join(published, 'chart.svg'), chart(results));
   for (const document of [join(root, 'README.md'), join(root, 'docs', 'concepts', 'performance.md')]) {
-    writeFileSync(document, withResults(readFileSync(document, 'utf8'), results, defaults));
+    writeFileSync(document, withResults(readFileSync(document, 'utf8'), results, defaults, testFile));
   }
 } else {
   const results = options.from === undefined ? await runAll() : readResults(options.from);

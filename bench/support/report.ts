@@ -243,12 +243,15 @@ const FLUSHING_NOTE =
   'In the last column, Kafka also flushes before each acknowledgement, with `log.flush.interval.messages=1`.';
 
 const TEST_FILE: [label: string, metric: Figure, unit: string][] = [
-  ['The whole file', 'fileSeconds', 's'],
+  ['The whole file, with default kafkajs', 'fileSeconds', 's'],
   ['Starting the broker', 'readyMs', 'ms'],
   ['Disconnecting the clients, in each test', 'disconnectMs', 'ms'],
+  ['The same file, with `maxWaitTimeInMs: 10`', 'shortFetchFileSeconds', 's'],
+  ['With pytest and confluent-kafka, and the same short timers on each broker', 'pytestFileSeconds', 's'],
+  ['With JUnit and the Java client, and the same short timers on each broker', 'junitFileSeconds', 's'],
 ];
 const TEST_FILE_NOTE =
-  'This is a file of 20 tests with default kafkajs clients, which wait for their last fetch when they disconnect. Samsa runs in the test process.';
+  'This is a file of 20 tests, with the start of its broker. By default, kafkajs waits for its last fetch when it disconnects. With kafkajs, Samsa runs in the test process.';
 
 /** The scenarios that a published run with default settings must have: the README's, and two that show what flushing costs in bulk and in a cluster. */
 export const DEFAULT_SCENARIOS = [
@@ -272,8 +275,9 @@ const SECTIONS = {
   results: allResults,
   peak,
   interfaces,
+  testFile,
 };
-/** These sections show the run with default settings, and the others the one in memory. */
+/** These sections show the run with default settings. `testFile` has its own run, and the others show the one in memory. */
 const OF_DEFAULTS = ['summary', 'defaults', 'defaultLosses', 'interfaces'];
 
 /** @throws if the results are not one complete run of one commit */
@@ -297,11 +301,14 @@ export function checkPublishable({ commit, startedAt, scenarios }: Results, name
 }
 
 /** Fills in each section of the document that lies between `<!-- bench:NAME -->` and `<!-- /bench -->`. */
-export function withResults(document: string, results: Results, defaults = results): string {
+export function withResults(document: string, results: Results, defaults = results, ofTestFile = defaults): string {
+  const runOf = (name: string): Results => {
+    if (name === 'testFile') return ofTestFile;
+    return OF_DEFAULTS.includes(name) ? defaults : results;
+  };
   return document.replaceAll(
     /(<!-- bench:(\w+) -->).*?(<!-- \/bench -->)/gs,
-    (_, begin, name: keyof typeof SECTIONS, end) =>
-      [begin, SECTIONS[name](OF_DEFAULTS.includes(name) ? defaults : results), end].join('\n\n'),
+    (_, begin, name: keyof typeof SECTIONS, end) => [begin, SECTIONS[name](runOf(name)), end].join('\n\n'),
   );
 }
 
@@ -327,7 +334,6 @@ function summary({ scenarios }: Results): string {
     table(['Median'], rows, ['Samsa / Kafka', ...(hasFlushing ? [FLUSHING_COLUMN] : [])]),
     ...(hasFlushing ? [FLUSHING_NOTE] : []),
     variation(rounds),
-    ...testFile(scenarios),
   ].join('\n\n');
 }
 
@@ -335,14 +341,20 @@ function wasFlushingMeasured(scenarios: Results['scenarios']): boolean {
   return Object.values(scenarios).some(({ brokers }) => FLUSHING_KAFKA in brokers);
 }
 
-/** The paragraph and the table of the `test-file` scenario, if the run has it. */
-function testFile({ 'test-file': scenario }: Results['scenarios']): string[] {
-  if (scenario === undefined) return [];
-  const rows = TEST_FILE.map(([label, metric, unit]) => [
+/** The paragraph and the table of the `test-file` scenario. */
+function testFile(results: Results): string {
+  const scenario = results.scenarios['test-file']!;
+  const measured = TEST_FILE.filter(([, metric]) => valuesOf(scenario, metric).every((values) => values.length > 0));
+  const rows = measured.map(([label, metric, unit]) => [
     label,
     ...mediansOf(scenario, metric, ['samsa', 'kafka', 'kfake']).map((value) => `${twoDigits(value)} ${unit}`),
   ]);
-  return [TEST_FILE_NOTE, table(['Median'], rows, ['kfake'])];
+  return [TEST_FILE_NOTE, table(['Median'], rows, ['kfake']), conditionsOf(results)].join('\n\n');
+}
+
+function conditionsOf({ commit, startedAt, machine, node, java, kafka }: Results): string {
+  const versions = `Measured in one run on ${startedAt.slice(0, 10)}, with Samsa \`${commit}\` on Node ${node}, and Apache Kafka ${kafka} on Java ${java}.`;
+  return `${versions}\nMachine: ${machine}.`;
 }
 
 /** @param rounds the values of each figure's rounds */
@@ -389,7 +401,8 @@ function losses({ scenarios }: Results): string {
   return table(['Workload', 'Median'], rows);
 }
 
-function allResults({ commit, startedAt, machine, node, java, kafka, scenarios }: Results): string {
+function allResults(results: Results): string {
+  const { scenarios } = results;
   const hasFlushing = wasFlushingMeasured(scenarios);
   const rows = workloadsOf(scenarios).flatMap(({ name, scenario, workload, metrics }) =>
     metrics.map((metric, index) => [
@@ -398,12 +411,10 @@ function allResults({ commit, startedAt, machine, node, java, kafka, scenarios }
       ...valuesOf(scenario, metric, hasFlushing ? WITH_FLUSHING : undefined).map(withRange),
     ]),
   );
-  const versions = `Measured in one run on ${startedAt.slice(0, 10)}, with Samsa \`${commit}\` on Node ${node}, and Apache Kafka ${kafka} on Java ${java}.`;
   return [
     table(['Workload', 'Metric'], rows, hasFlushing ? [FLUSHING_COLUMN] : []),
     ...(hasFlushing ? [FLUSHING_NOTE] : []),
-    ...testFile(scenarios),
-    `${versions}\nMachine: ${machine}.`,
+    conditionsOf(results),
   ].join('\n\n');
 }
 

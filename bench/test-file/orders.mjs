@@ -1,13 +1,14 @@
 /**
- * A test file as users write it, with the default settings of kafkajs. With `BROKERS` it uses that broker, and otherwise
- * it starts the package that `SAMSA` names. Its last line of output has its timings.
+ * A test file as users write it, with the default settings of kafkajs, or with `FETCH_WAIT_MS`. With `BROKERS` it uses
+ * that broker, and otherwise it starts the package that `SAMSA` names. Its last line of output has its timings.
  */
 import assert from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
 import kafkajs from 'kafkajs';
 
 const TESTS = 20;
-const { BROKERS, SAMSA = 'samsa-kafka' } = process.env;
+const { BROKERS, SAMSA = 'samsa-kafka', FETCH_WAIT_MS } = process.env;
+const fetchWait = FETCH_WAIT_MS === undefined ? {} : { maxWaitTimeInMs: Number(FETCH_WAIT_MS) };
 
 const startedAt = performance.now();
 const broker = BROKERS === undefined ? await (await import(SAMSA)).startBroker() : undefined;
@@ -25,7 +26,7 @@ for (let number = 0; number < TESTS; number++) {
     // Only Samsa has a reset, so each test has its own topic and group.
     const topic = `orders-${number}`;
     const producer = kafka.producer();
-    const consumer = kafka.consumer({ groupId: `billing-${number}` });
+    const consumer = kafka.consumer({ groupId: `billing-${number}`, ...fetchWait });
     const { promise: received, resolve } = Promise.withResolvers();
 
     await producer.connect();

@@ -32,11 +32,12 @@ test('a benchmark check fails if there is no result for its scenario or for Apac
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const published = () => JSON.parse(read('docs/concepts/performance/results.json'));
 const withDefaults = () => JSON.parse(read('docs/concepts/performance/defaults.json'));
+const ofTestFile = () => JSON.parse(read('docs/concepts/performance/test-file.json'));
 
 test.each(['README.md', 'docs/concepts/performance.md'])('%s shows the published results', (path) => {
   const document = read(path);
   expect(document).toContain('<!-- /bench -->');
-  expect(document).toBe(withResults(document, published(), withDefaults()));
+  expect(document).toBe(withResults(document, published(), withDefaults(), ofTestFile()));
 });
 
 test('the chart shows the published results', () => {
@@ -46,6 +47,7 @@ test('the chart shows the published results', () => {
 test('the published results are one complete run', () => {
   expect(() => checkPublishable(published())).not.toThrow();
   expect(() => checkPublishable(withDefaults(), DEFAULT_SCENARIOS)).not.toThrow();
+  expect(() => checkPublishable(ofTestFile(), ['test-file'])).not.toThrow();
 });
 
 test.each<[string, (results: Results) => unknown]>([
@@ -160,13 +162,17 @@ test('the tables of a run with a flushing Kafka have a column for it, which ever
   expect(() => checkPublishable(results, DEFAULT_SCENARIOS)).toThrow('produce-small-16 has fewer than 3 rounds');
 });
 
-test('the summary shows the start and the disconnect of a test file, beside Kafka and kfake', () => {
+test('the table of test files has the measured figures, beside Kafka and kfake', () => {
   const results = withDefaults();
-  const file = (value: number) => [{ fileSeconds: value, readyMs: 10 * value, disconnectMs: 100 * value }];
+  const file = (value: number) => [
+    { fileSeconds: value, readyMs: 10 * value, disconnectMs: 100 * value, junitFileSeconds: 3 * value },
+  ];
   results.scenarios['test-file'] = { brokers: { samsa: file(1), kafka: file(2), kfake: file(3) } };
-  const report = withResults('<!-- bench:summary --><!-- /bench -->', results);
+  const report = withResults('<!-- bench:testFile --><!-- /bench -->', results);
   expect(report).toContain('| Median | Samsa | Apache Kafka | kfake |');
-  expect(report).toContain('| The whole file | 1.0 s | 2.0 s | 3.0 s |');
+  expect(report).toContain('| The whole file, with default kafkajs | 1.0 s | 2.0 s | 3.0 s |');
   expect(report).toContain('| Starting the broker | 10 ms | 20 ms | 30 ms |');
   expect(report).toContain('in each test | 100 ms | 200 ms | 300 ms |');
+  expect(report).toMatch(/With JUnit .* \| 3.0 s \| 6.0 s \| 9.0 s \|/);
+  expect(report).not.toContain('pytest');
 });
