@@ -59,6 +59,7 @@ test('every broker describes the whole cluster, also while one is down', async (
   const ofCluster = parsePrometheus(await scrape(urls[0]!, '/metrics/cluster'));
   const ofNode = parsePrometheus(await scrape(urls[0]!, '/metrics/node'));
   const ofBoth = parsePrometheus(await scrape(urls[0]!, '/metrics'));
+  expect(ofCluster.has('kafka_consumergroup_members')).toBe(true);
   expect([...ofNode.keys()].filter((name) => ofCluster.has(name))).toEqual([]);
   expect([...ofBoth.keys()].filter((name) => !ofNode.has(name) && !ofCluster.has(name))).toEqual([]);
 
