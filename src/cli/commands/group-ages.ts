@@ -34,10 +34,11 @@ export class AgeMeter {
 
       if (next.kind === 'found') found.set(key, next);
       const ageMs = next.kind === 'found' ? Math.max(0, cluster.ports.clock.now() - next.timestamp) : 0;
-      partitions[at] = { ...each, ageMs };
+      // Markers and aborted records are no lag, as on Samsa.
+      partitions[at] = { ...each, ageMs, lag: next.kind === 'none' ? Math.min(lag, 0) : lag };
     });
     this.#timestamps = found;
-    return { ...progress, ageMs: totalProgress(partitions).ageMs, partitions };
+    return { ...progress, ...totalProgress(partitions), partitions };
   }
 }
 

@@ -65,9 +65,10 @@ async function describe(cluster: Cluster, groupId: string, meters: Meters) {
   const { clock } = cluster.ports;
   const group = await findGroup(cluster, groupId);
   const reported = await progressOf(cluster, group);
+  const measuredMs = clock.monotonic();
   const progress = reported.isSampled
     ? reported
-    : await meters.ages.withAges(cluster, meters.rates.withRates(reported, clock.monotonic()));
+    : meters.rates.withRates(await meters.ages.withAges(cluster, reported), measuredMs);
   const offsets = progress.partitions.map(({ member, ...rest }) => ({
     ...rest,
     outlook: outlookOf(rest),

@@ -10,6 +10,7 @@ interface Reading {
   readonly atMs: number;
   readonly offset: number | null;
   readonly end: number;
+  readonly isCaughtUp: boolean;
 }
 
 /** Measures a group's rates between the refreshes of a command, for Apache Kafka, whose brokers do not report them. */
@@ -31,7 +32,7 @@ export class RateMeter {
         end >= previous.end &&
         (previous.offset === null ? offset === null : (offset ?? -1) >= previous.offset);
       const kept = isContinued ? earlier.filter((reading) => atMs - reading.atMs <= WINDOW_MS) : [];
-      const all = [...kept, { atMs, offset, end }];
+      const all = [...kept, { atMs, offset, end, isCaughtUp: each.lag === 0 }];
       readings.set(partitionName(each), all);
       return { ...each, ...ratesOf(all) };
     });
@@ -40,9 +41,11 @@ export class RateMeter {
   }
 }
 
-/** Measures from commit to commit, because offsets advance in steps. */
+/** Measures from commit to commit, because offsets advance in steps. Having nothing to commit counts as a commit. */
 function ratesOf(readings: readonly Reading[]): Partial<Pick<PartitionProgress, 'inPerSecond' | 'outPerSecond'>> {
-  const commits = readings.filter(({ offset }, at) => at > 0 && offset !== readings[at - 1]!.offset);
+  const commits = readings.filter(
+    ({ offset, isCaughtUp }, at) => isCaughtUp || (at > 0 && offset !== readings[at - 1]!.offset),
+  );
   const now = readings.at(-1)!;
   const silenceMs = now.atMs - (commits.at(-1) ?? readings[0]!).atMs;
   const longestGapMs = Math.max(0, ...commits.map(({ atMs }, at) => atMs - (commits[at - 1] ?? readings[0]!).atMs));
@@ -54,5 +57,6 @@ function ratesOf(readings: readonly Reading[]): Partial<Pick<PartitionProgress, 
 
   const seconds = (last.atMs - first.atMs) / 1000;
   const handled = (last.offset ?? 0) - (first.offset ?? 0);
+  if (handled === 0 && !hasStopped && !now.isCaughtUp) return {};
   return { inPerSecond: (last.end - first.end) / seconds, outPerSecond: handled / seconds };
 }

@@ -156,6 +156,14 @@ describe('on Apache Kafka', () => {
     expect(await hoursOf(at(0, 1, 3), at(7, 0, 1))).toEqual([null, 2, null]);
   });
 
+  test('a transaction marker is no lag', async () => {
+    const { broker, cluster } = await start();
+    await broker.transaction((transaction) => transaction.send('t', { partition: 0, value: 'x' }));
+    await expect
+      .poll(() => new AgeMeter().withAges(cluster, unsampled(at(0, 1, 2))))
+      .toMatchObject({ lag: 0, ageMs: 0 });
+  });
+
   /** Refreshes every two seconds. Returns the outlooks that were shown, in order and without repetitions. */
   function outlooks(seconds: number, read: (second: number) => PartitionProgress[]): (string | null)[] {
     const meter = new RateMeter();
@@ -177,6 +185,11 @@ describe('on Apache Kafka', () => {
     expect(of(125)).toEqual([null, 'catches up']);
     expect(of(100)).toEqual([null, 'not catching up']);
     expect(of(80)).toEqual([null, 'falling behind']);
+  });
+
+  test('a quiet partition has not stopped when its next record arrives', () => {
+    const quiet = (second: number) => [at(0, second < 66 ? 7 : 8, second < 60 ? 7 : 8)];
+    expect(outlooks(100, quiet)).not.toContain('no recent commits');
   });
 
   test('the outlook shows that commits have stopped, and is unknown after a reset', () => {
