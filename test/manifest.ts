@@ -1755,6 +1755,16 @@ export const simulations: Record<string, Simulation> = {
     seeds: 1000,
     short: '--seeds 20',
   },
+  applications: {
+    does: 'consumers are slow, crash, move and skip records; every statement about their groups is judged',
+    tier: 'release',
+    seconds: 30,
+    covers: [...FINDINGS, 'src/client/groups', 'src/broker/metrics/lag-metrics.ts', 'src/embedded/caught-up.ts'],
+    files: ['test/simulation/applications/run-applications.ts'],
+    run: 'runApplications',
+    seeds: 500,
+    short: '--seeds 56',
+  },
   positions: {
     does: 'groups with the habits of real clients, while logs lose their ends and nodes are upgraded',
     tier: 'release',

@@ -6,6 +6,7 @@
 
 import { inspect } from 'node:util';
 import { plantedGroupBugs } from '../broker/coordinator/support/planted-group-bugs.ts';
+import { plantedApplicationBugs } from './applications/run-applications.ts';
 import { describeLoss, type Loss } from './cluster/loss-watch.ts';
 import { plantedBugs } from './cluster/planted-bugs.ts';
 import { plantedBalancingBugs } from './cluster/run-balancing.ts';
@@ -44,6 +45,7 @@ export async function main(simulations: Readonly<Record<string, Simulation>>): P
       ...plantedTierBugs,
       ...plantedGroupBugs,
       ...plantedPositionBugs,
+      ...plantedApplicationBugs,
       ...plantedMirrorBugs,
       ...plantedCopyBugs,
       ...plantedBalancingBugs,
