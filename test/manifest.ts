@@ -1920,6 +1920,7 @@ export const slowTests: Record<string, Entry & { readonly tier: 'gate' }> = {
     ],
     files: [
       'test/cli/commands/balance.test.ts',
+      'test/cli/commands/stopped-broker.test.ts',
       'test/cli/mirror-security.test.ts',
       'test/cli/recovery-runbook.test.ts',
     ],

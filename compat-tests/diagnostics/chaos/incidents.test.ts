@@ -83,12 +83,15 @@ describe.concurrent('an order service', () => {
   });
 
   for (const [bug, fault, verdict, cause] of BUGS) {
-    (['ignores-status', 'no-key'].includes(bug) ? test : fullTest)(`with the bug ${bug} is reported`, async () => {
-      const { code, runs, details } = await judge(bug, chaosWith(targeted ? fault : undefined));
-      const mistakes = runs.flatMap((run) => (`${run.status} ${run.problem}` === verdict ? run.likelyMistake : []));
-      assert.match(mistakes.join('\n'), cause, details);
-      assert.equal(code, verdict.startsWith('failed') ? 1 : 0, details);
-    });
+    (['ignores-status', 'no-key', 'offset-as-key'].includes(bug) ? test : fullTest)(
+      `with the bug ${bug} is reported`,
+      async () => {
+        const { code, runs, details } = await judge(bug, chaosWith(targeted ? fault : undefined));
+        const mistakes = runs.flatMap((run) => (`${run.status} ${run.problem}` === verdict ? run.likelyMistake : []));
+        assert.match(mistakes.join('\n'), cause, details);
+        assert.equal(code, verdict.startsWith('failed') ? 1 : 0, details);
+      },
+    );
   }
 
   for (const [bug, text] of [

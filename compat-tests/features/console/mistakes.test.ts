@@ -112,6 +112,21 @@ test('a reset applies the offsets of its preview', async () => {
   });
 });
 
+test('a reset counts the last offsets from the end, and an offset from the start', async () => {
+  await produce('counting', numbered(10));
+  await post(`${url}/groups/counter/offsets`, { topic: 'counting', to: 'earliest' });
+  await onPage(`${url}/#/groups/counter`, async (page) => {
+    await button(page, 'Reset offsets').click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByLabel('To', { exact: true }).selectOption('offset');
+    await dialog.getByLabel('Offset', { exact: true }).fill('2');
+    await dialog.getByRole('row', { name: 'counting 0 0 2' }).waitFor();
+    await dialog.getByLabel('To', { exact: true }).selectOption('last');
+    await dialog.getByLabel('Offsets per partition').fill('3');
+    await dialog.getByRole('row', { name: 'counting 0 0 7' }).waitFor();
+  });
+});
+
 test.each(['classic', 'consumer'] as const)(
   'a reset covers a topic in which a %s member has not committed',
   async (protocol) => {

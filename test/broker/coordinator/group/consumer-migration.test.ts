@@ -63,6 +63,14 @@ describe('a classic group', () => {
     });
   });
 
+  it('that is upgraded describes which protocol each member uses (KIP-1099)', async () => {
+    const { fixture, memberId } = await upgraded();
+    await fixture.enter('new');
+    const { members } = await fixture.coordinator.describeConsumerGroup(GROUP);
+    const types = Object.fromEntries(members.map((member) => [member.memberId, member.memberType]));
+    expect(types).toEqual({ [memberId]: 0, new: 1 });
+  });
+
   it('is downgraded when the last consumer protocol member leaves', async () => {
     const { fixture, memberId, generationId } = await upgraded();
     await fixture.enter('new');
