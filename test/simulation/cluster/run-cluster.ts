@@ -473,7 +473,10 @@ export async function readAll(
   return reads;
 }
 
-/** A history is too short for a background flush at the default interval. */
+/**
+ * A history is too short for a background flush at the default interval.
+ * @public Only the manifest names it.
+ */
 export function runFlushingCluster(seed: number): Promise<ClusterRun> {
   const { settings } = seed % 2 === 0 ? PLAIN : WITHOUT_FLUSHES;
   return runCluster(seed, TROUBLE_MS, { settings: { ...settings, 'log.flush.offset.checkpoint.interval.ms': '300' } });

@@ -9,6 +9,7 @@ export function troubledWorld(seed: number, lies: DiskLies = {}): World {
   return new World({ seed, voters: seed % 4 === 0 ? 5 : 3, changesVoters: seed % 3 === 0, troubleMs: 600, lies });
 }
 
+/** @public Only the manifest names it. */
 export function runRaft(seed: number): Promise<unknown> {
   return troubledWorld(seed).run();
 }
