@@ -75,7 +75,7 @@ export function GroupPage({ name }: GroupPageProps) {
       </div>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
       <ApplicationFindings findings={findings} />
-      {group !== undefined && <GroupNotes {...group} />}
+      {group?.offsets.length === 0 && <GroupNotes {...group} />}
       {group !== undefined && group.offsets.length > 0 && (
         <section className="lag-summary" aria-label="Consumer lag">
           <LagTrend {...group} />
@@ -84,6 +84,7 @@ export function GroupPage({ name }: GroupPageProps) {
               At worst, <VisibleText text={group.worstPartition} />.
             </p>
           )}
+          <GroupNotes {...group} />
           <LastHour of="group" name={name} />
         </section>
       )}
