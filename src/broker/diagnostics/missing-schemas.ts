@@ -67,8 +67,9 @@ export class MissingSchemas {
     for (const { topic, partition, offset } of stuckAt.slice(0, MAX_POSITIONS)) {
       if (slices.isOver) await slices.pause();
       const firstUses = await this.#schemaIdsFrom({ topic, partition, offset });
-      for (const [schemaId, recordOffset] of firstUses)
+      for (const [schemaId, recordOffset] of firstUses) {
         schemaUses.push({ topic, partition, offset, recordOffset, schemaId });
+      }
     }
 
     const nowMs = this.#ports.clock.monotonic();

@@ -49,8 +49,9 @@ async function nextRecord(cluster: Cluster, position: Position): Promise<NextRec
     if (fetched === undefined) break;
 
     const [record] = fetched.messages;
-    if (record !== undefined)
+    if (record !== undefined) {
       return record.timestamp < 0 ? { kind: 'unknown' } : { kind: 'found', timestamp: record.timestamp };
+    }
     if (fetched.nextOffset >= fetched.highWatermark) return { kind: 'none' };
     // An open transaction hides the records that follow.
     if (fetched.nextOffset === offset) break;

@@ -53,8 +53,9 @@ test('every broker describes the whole cluster, also while one is down', async (
     topic_partition_leader_is_preferred: 3,
     cluster_partition_atminisr: 0,
   };
-  for (const url of urls)
+  for (const url of urls) {
     await eventually(async () => expect(await sumsAt(url)).toMatchObject({ ...offsets, ...healthy }));
+  }
 
   const ofCluster = parsePrometheus(await scrape(urls[0]!, '/metrics/cluster'));
   const ofNode = parsePrometheus(await scrape(urls[0]!, '/metrics/node'));
