@@ -3,11 +3,15 @@ import { expect, it } from 'vitest';
 import { errorName } from '../../protocol/errors.ts';
 import { produced, valuesIn } from '../broker/log/fixture.ts';
 import * as api from '../support/apis.ts';
+import { CLIENT_HABITS, type ClientHabits } from '../support/client-habits.ts';
 import { BrokerCluster, SOON_MS } from './broker-cluster.ts';
 import { ORDERS } from './observed-cluster.ts';
 
 /** Broker 1 leads in the end, after an election if another broker is the first replica. */
-async function cluster(brokerIds: number[], clientSoftwareName = 'librdkafka') {
+async function cluster(
+  brokerIds: number[],
+  { softwareName: clientSoftwareName }: ClientHabits = CLIENT_HABITS.librdkafka,
+) {
   const world = new BrokerCluster(1);
   await world.boot([1, 2], [1], { 'min.insync.replicas': '1' });
   const [leader, other] = world.nodes;
@@ -51,7 +55,7 @@ it('an expired producer continues after one retry, even on a new connection', as
 });
 
 it('other libraries are not asked to retry, because KafkaJS would then lose records', async () => {
-  const { send, sendAs } = await cluster([2, 1], 'unknown');
+  const { send, sendAs } = await cluster([2, 1], CLIENT_HABITS.kafkajs);
   await sendAs(8, 0);
   expect(await send(5)).toEqual(['NONE']);
 });
