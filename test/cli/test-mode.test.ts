@@ -129,8 +129,9 @@ describe('test mode with a single broker', () => {
   test('can encode records with a schema', async () => {
     const body = { records: [{ value: { json: 250 } }], valueSchema: { schema: { type: 'int' } } };
     expect((await samsa.call('POST /topics/orders/records', body)).status).toBe(200);
-    // The magic byte, schema ID 1, and 250 as a zigzag varint.
-    const base64 = Buffer.from('0000000001f403', 'hex').toString('base64');
+    const { id } = (await samsa.http('GET /subjects/orders-value/versions/1')).body;
+    // The magic byte, the schema ID, and 250 as a zigzag varint.
+    const base64 = Buffer.of(0, 0, 0, 0, id, 0xf4, 0x03).toString('base64');
     expect(valuesOf(await samsa.call('GET /topics/orders/records?format=base64'))).toEqual([{ base64 }]);
   });
 

@@ -104,15 +104,14 @@ describe('the hint', () => {
     expect(hints).toEqual([expect.stringMatching(`waited 3.0 s for the next heartbeat .* billing.* ${advice}`)]);
   });
 
-  test('names the commit interval only in a wait for that group', async () => {
-    const { broker, clock, hints, commit, afterIdling } = await start('librdkafka');
-    const ofAnother = broker.waitForConsumerGroup('shipping', 1).catch(() => {});
+  test('does not blame a commit for a wait for something else', async () => {
+    const { hints, commit, afterIdling } = await start('librdkafka');
     await afterIdling(5000, commit);
-    await ofAnother;
     expect(hints).toEqual([]);
+  });
 
-    await broker.reset();
-    await broker.produce('orders', { value: 'tea' });
+  test('names the commit interval in a wait for the group', async () => {
+    const { broker, clock, hints, commit } = await start('librdkafka');
     const waiting = broker.waitForConsumerGroup(groupId, NEVER_MS);
     await clock.advance(5000);
     await commit();

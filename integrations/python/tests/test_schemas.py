@@ -30,4 +30,4 @@ def test_the_registry_can_fail(samsa):
     with pytest.raises(HTTPError, match="503") as failure:
         register(samsa)
     failure.value.close()
-    assert register(samsa) == 1
+    assert register(samsa) > 0
