@@ -510,6 +510,14 @@ const cluster: Suites = {
     files: ['cluster/mixed.test.ts'],
     short: '--short',
   },
+  'rolling-upgrade': {
+    does: 'three nodes of each earlier build lose power and are upgraded, under a queue and the transactions of every client',
+    tier: 'release',
+    seconds: 360,
+    needs: ['java', 'python', 'go'],
+    covers: [...CLUSTER, ...GROUPS, ...SHARE_GROUPS, ...TRANSACTIONS],
+    files: ['cluster/rolling-upgrade.test.ts'],
+  },
   extensions: {
     does: "the CLI and the HTTP API do without Samsa's own requests on Apache Kafka's brokers, also in a mixed cluster",
     tier: 'release',
@@ -742,6 +750,14 @@ const features: Suites = {
     needs: ['java', 'python', 'go'],
     covers: TRANSACTIONS,
     files: ['features/transactions/clients.test.ts'],
+  },
+  'exactly-once': {
+    does: 'every client and Kafka Streams copy each record once, through power failures and a takeover from Apache Kafka',
+    tier: 'release',
+    seconds: 150,
+    needs: ['java', 'python', 'go'],
+    covers: [...TRANSACTIONS, ...GROUPS, 'src/broker/metadata'],
+    files: ['features/transactions/exactly-once.test.ts'],
   },
   streams: {
     does: 'Kafka Streams counts each word exactly once in a streams group while instances and brokers are killed',

@@ -16,6 +16,8 @@ jobs:
         shard: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
     steps:
       - uses: actions/checkout@v5
+        # The rolling-upgrade suite builds earlier commits.
+        with: { fetch-depth: 0 }
       - uses: ./.github/actions/setup-suites
       - uses: azure/setup-helm@v5
         with: { version: v4.2.0 }

@@ -1,9 +1,9 @@
 /** The process of a Samsa or Apache Kafka node. `broker.ts` configures a single one, and `cluster.ts` several. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { onExit } from './cleanup.ts';
 import type { Command } from './commands.ts';
 import { kafkaJars, quickJvm } from './java/jvm.ts';
@@ -31,6 +31,8 @@ export abstract class BrokerProcess {
   readonly logFile: string;
   /** The `host:port` for clients. */
   abstract readonly address: string;
+  /** The first log directory. */
+  abstract readonly data: string;
   /** Additional environment variables. */
   env: NodeJS.ProcessEnv = {};
   startTimeoutMs = HANG_MS;
@@ -143,6 +145,14 @@ export abstract class BrokerProcess {
   async kill(): Promise<void> {
     this.expectRunning();
     await this.end();
+  }
+
+  /** Crashes Samsa so that it finds, at its next start, that its machine has restarted. No record is lost. */
+  async losePower(): Promise<void> {
+    await this.kill();
+    for (const path of readdirSync(this.data, { recursive: true, encoding: 'utf8' })) {
+      if (basename(path) === '.disk-session') rmSync(join(this.data, path));
+    }
   }
 
   /** Kills the process if it is still running. */

@@ -181,6 +181,8 @@ export class ClusterNode extends BrokerProcess {
   readonly controllerAddress: string;
   /** The log directory. */
   data: string;
+  /** The built checkout that a Samsa node runs from its next start. Default: this one. */
+  checkout: string | undefined;
   /** A command that runs the node's own, for example as another user. */
   prefix: Command | [] = [];
   override startTimeoutMs = 120_000;
@@ -197,6 +199,7 @@ export class ClusterNode extends BrokerProcess {
     this.address = `${network.host(id)}:${CLIENT_PORT}`;
     this.controllerAddress = `${network.host(id)}:${CONTROLLER_PORT}`;
     this.data = options.dataOf?.(id) ?? join(home, 'data');
+    this.checkout = options.checkout;
     this.#network = network;
     this.#options = options;
   }
@@ -235,10 +238,10 @@ export class ClusterNode extends BrokerProcess {
   }
 
   protected command(): Command {
-    const { checkout, node = process.execPath, java = quickJvm } = this.#options;
+    const { node = process.execPath, java = quickJvm } = this.#options;
     const command: Command =
       this.kind === 'samsa'
-        ? [node, samsaScript(checkout), 'start']
+        ? [node, samsaScript(this.checkout), 'start']
         : kafkaCommand(this.kind, 'kafka.Kafka', [...java, TIMED_LOG]);
     return this.#network.command(this.id, [...this.prefix, ...command, this.properties]);
   }

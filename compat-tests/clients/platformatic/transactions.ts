@@ -5,6 +5,9 @@ import { type Commands, serve } from '../../harness/service.ts';
 
 type Transaction = Awaited<ReturnType<Producer['beginTransaction']>>;
 
+/** That of the other libraries. This one's default is five seconds. */
+const TRANSACTION_TIMEOUT_MS = 60_000;
+
 const connection = { clientId: 'compat-platformatic', bootstrapBrokers: [process.argv[2]!] };
 /** Each producer and its open transaction, by name. */
 const producers = new Map<string, Producer>();
@@ -62,6 +65,7 @@ async function producerOf(transactionalId: string): Promise<Producer> {
     ...connection,
     transactionalId,
     idempotent: true,
+    timeout: TRANSACTION_TIMEOUT_MS,
     producerId: -1n,
     producerEpoch: -1,
   });
