@@ -20,6 +20,7 @@ import type { BrokerContext } from '../broker/handlers/context.ts';
 import { CloseConnection } from '../broker/handlers/handler.ts';
 import type { RequestContext } from '../broker/handlers/request-context.ts';
 import { commitOffsets } from '../client/groups/committed-offsets.ts';
+import type { CreatedTopic } from '../client/resources/topics.ts';
 import { writeQueueConfigs } from '../client/share/failure-defaults.ts';
 import { describeQueueConfigs, isQueue, prepareDeadLetters } from '../client/share/queue-settings.ts';
 import { alterShareOffsets } from '../client/share/share-offsets.ts';
@@ -28,12 +29,13 @@ import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { DeclaredBackup } from '../services/init/declared-backup.ts';
+import { KeptTopics } from './kept-topics.ts';
 import { type EmbeddedLink, OWN_CLIENT_ID } from './link.ts';
 
 /** How long a member may go without a heartbeat. Clients default to 3 s, or 5 s with KIP-848. */
 export const HEARTBEAT_TIMEOUT_MS = 8_000;
 /** How long a consumer may take to react to an error. One that takes longer is not being polled. */
-const REACTION_TIMEOUT_MS = 2_000;
+export const REACTION_TIMEOUT_MS = 2_000;
 /** Kafka Streams always polls, but first closes its tasks and its producer. It fails if its topics are missing. */
 const STREAMS_REACTION_TIMEOUT_MS = 15_000;
 const STREAMS_CLIENT_ID = /-StreamThread-\d+-consumer$/;
@@ -78,6 +80,17 @@ interface Members {
   evicted: number;
   joining: number;
   evictedAtMs: number;
+  /** Set if members have stayed through the last reset. They are the first `count` that have appeared since. */
+  survivors?: { readonly firstReset: number; readonly count: number; readonly memberIds: Set<string> };
+}
+
+/** The members of a group that have stayed through a reset. */
+export interface Survivors {
+  readonly clientId: string;
+  readonly groupId: string;
+  /** The number of the first reset that the client has stayed through, counted from 1. */
+  readonly firstReset: number;
+  readonly memberIds: ReadonlySet<string>;
 }
 
 interface RunningReset {
@@ -108,12 +121,14 @@ export interface ResetSteps {
  * group is gone only from its next heartbeat. Until then it would read the new topic from the old position.
  */
 export class ConnectedConsumers {
+  readonly keptTopics = new KeptTopics();
   readonly #clock: Clock;
   readonly #connections = new Map<object, Connection>();
   readonly #groups = new Map<string, Members>();
   /** The IDs of the kafkajs members that the last reset has evicted. */
   readonly #evictedIds = new Set<string>();
   #reset: RunningReset | undefined;
+  #resets = 0;
   #changed = Promise.withResolvers<void>();
   #isClosed = false;
 
@@ -131,7 +146,9 @@ export class ConnectedConsumers {
     const done = Promise.withResolvers<void>();
     const reset: RunningReset = { startedAtMs, done, interrupted: new Set(), rewinding: new Set() };
     this.#reset = reset;
+    this.#resets++;
     this.#evictedIds.clear();
+    this.keptTopics.clear();
     try {
       this.#endFetches(startedAtMs);
       await this.#waitUntil(() => this.#evictionDeadlineMs(reset));
@@ -146,7 +163,7 @@ export class ConnectedConsumers {
       }
       const queues = await Promise.all(groups.map((members) => saveQueue(link, members)));
       if (names.size === 0) await steps.wipe();
-      else await wipeAndRecreate(link, reset, [...names], steps);
+      else this.keptTopics.add(await wipeAndRecreate(link, reset, [...names], steps), link);
       // Without a group, only OFFSET_OUT_OF_RANGE moves a consumer, so the logs must stay empty until it has fetched.
       const rewoundAtMs = this.#clock.monotonic() + REACTION_TIMEOUT_MS;
       reset.awaitedBackup = steps.backup;
@@ -161,6 +178,12 @@ export class ConnectedConsumers {
       reset.recreated?.resolve();
       done.resolve();
     }
+  }
+
+  survivors(): Survivors[] {
+    return this.#connectedGroups().flatMap(({ clientId, groupId, survivors }) =>
+      survivors === undefined ? [] : [{ clientId, groupId, ...survivors }],
+    );
   }
 
   /** Makes resets stop waiting for consumers. */
@@ -285,6 +308,9 @@ export class ConnectedConsumers {
     afterwards.push(() => {
       // This member rejoins under another ID, so the next reset must not wait for a request with this one.
       const isRefused = ['UNKNOWN_MEMBER_ID', 'MEMBER_ID_REQUIRED'].includes(observed.summary().error ?? '');
+      const { survivors } = members;
+      const isSurvivor = step === 'stay' && !isRefused && survivors && survivors.memberIds.size < survivors.count;
+      if (isSurvivor) survivors.memberIds.add(memberIds[0]!);
       if (!isRefused || !members.dueAtMs.delete(memberIds[0]!)) return;
       members.dueAtMs.set('', this.#clock.monotonic() + REACTION_TIMEOUT_MS);
     });
@@ -393,6 +419,8 @@ export class ConnectedConsumers {
   #forgetInactive(sinceMs: number): void {
     for (const [key, members] of this.#groups) {
       if (members.joining === 0) this.#groups.delete(key);
+      const firstReset = members.survivors?.firstReset ?? this.#resets;
+      members.survivors = { firstReset, count: members.joining, memberIds: new Set() };
       members.dueAtMs.clear();
       members.processing.clear();
       members.evicted = 0;
@@ -417,14 +445,15 @@ async function wipeAndRecreate(
   reset: RunningReset,
   names: readonly string[],
   steps: ResetSteps,
-): Promise<void> {
+): Promise<CreatedTopic[]> {
   const topics = await existingTopics(link, names);
   reset.recreated = Promise.withResolvers<void>();
   await steps.wipe();
   // Creation fails for a declared topic, which exists already.
-  if (topics.length > 0) await link.createTopics(topics);
+  const created = topics.length > 0 ? await link.createTopics(topics) : [];
   await steps.recreated?.();
   reset.recreated.resolve();
+  return created;
 }
 
 /** Commits the start of each partition in which the backup has no offset for the group. */

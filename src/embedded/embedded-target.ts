@@ -667,8 +667,15 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   async waitFor<T>(callback: () => T | Promise<T>, options: number | WaitOptions = {}): Promise<T> {
     const given = typeof options === 'object' ? options : { timeout: options };
     const wait = { timeout: this.waitTimeoutMs, ...readOptions('waitFor', given, WAIT_OPTIONS) };
-    const explain = (failure: unknown): Promise<void> => this.#findings.explain(failure);
+    const explain = (failure: unknown): Promise<void> => this.#findings.explain(failure, () => this.#survivors());
     const watched = { ...this.#parts, expectOpen: this.#expectOpen, explain };
     return this.#parts.timerHint.during(() => waitFor(watched, callback, wait));
+  }
+
+  async #survivors(): Promise<string[]> {
+    const survivors = this.#parts.consumers.survivors();
+    if (survivors.length === 0) return [];
+    const { describeSurvivors } = await import('./survivors.ts');
+    return this.#inRealTime((cluster) => describeSurvivors(cluster, survivors));
   }
 }

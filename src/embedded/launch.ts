@@ -81,6 +81,7 @@ export async function launch(
     ...faults,
     heartbeats.behind(faults),
     parts.earlierTopics,
+    parts.consumers.keptTopics,
     new ShortWaits(),
   ]);
   const broker = await Broker.start({

@@ -80,12 +80,13 @@ export class TestFindings {
     return findings.map((each) => withRunnableCommands(each, invocation));
   }
 
-  /** Adds the findings to the error of a wait that has timed out. */
-  async explain(failure: unknown): Promise<void> {
-    const explaining = this.#suspicions().then(
-      (found) => appendLines(failure, listFindings(found)),
-      // The wait's own error matters more.
-      () => {},
+  /** Adds the findings, and the lines of `more`, to the error of a wait that has timed out. */
+  async explain(failure: unknown, more: () => Promise<string[]>): Promise<void> {
+    const explaining = Promise.allSettled(
+      // The wait's own error matters more than a failure to explain it.
+      [this.#suspicions().then((found) => listFindings(found)), more()].map(async (lines) =>
+        appendLines(failure, await lines),
+      ),
     );
     await waitAtMost(this.#parts.wallClock, EXPLAIN_TIMEOUT_MS, explaining);
   }
