@@ -717,6 +717,15 @@ const features: Suites = {
     files: ['features/groups/migration.test.ts'],
     short: '--short',
   },
+  controls: {
+    does: "each control of a test broker, as kafkajs, librdkafka and Java's clients observe it with each group protocol",
+    tier: 'gate',
+    seconds: 60,
+    needs: ['java', 'python'],
+    covers: TEST_BROKER,
+    files: ['features/controls/controls.test.ts'],
+    short: '--short',
+  },
   reset: {
     does: "Java's consumers, Kafka Streams and a queue worker stay connected while a test broker or cluster is reset",
     tier: 'release',

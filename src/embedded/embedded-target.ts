@@ -22,6 +22,7 @@ import { Queue, type QueueOptions } from '../client/queue/queue.ts';
 import { checkDrained, type JobCounts } from '../client/share/job-counts.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
 import { Mutex } from '../common/async/mutex.ts';
+import { Semaphore } from '../common/async/semaphore.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import { saveCompiledCode } from '../common/platform/save-code.ts';
 import { codedError } from '../common/text/coded-errors.ts';
@@ -31,12 +32,14 @@ import type { ClusterBroker } from './cluster/cluster-node.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
 import { type DecodedMessage, toDecoded } from './decoded-message.ts';
 import type { FaultInjector } from './faults/active-fault.ts';
-import type * as Scenarios from './faults/scenarios.ts';
+import { Control, timedOut } from './faults/control.ts';
+import type { Faults } from './faults/faults.ts';
 import { codesOf, hintsFrom } from './findings.ts';
 import type { LaunchedBroker } from './launch.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
 import {
   CONSUME_OPTIONS,
+  CONTROL_OPTIONS,
   PRODUCE_OPTIONS,
   REDELIVER_OPTIONS,
   STREAM_OPTIONS,
@@ -58,8 +61,8 @@ import { type WaitOptions, waitFor } from './wait-for.ts';
  * reports what it was waiting for instead of a generic timeout.
  */
 const WAIT_TIMEOUT_MS = 4_000;
-/** The members of a KIP-848 group need a few heartbeats, which are 2 s apart, to rebalance. */
-const REBALANCE_TIMEOUT_MS = 15_000;
+/** Members learn of a change from their heartbeats, which are up to 5 s apart, and a rebalance can take two. */
+const CONTROL_TIMEOUT_MS = 15_000;
 /** How long the brokers may take to start or to agree, generous enough for a busy machine. */
 const SETTLE_TIMEOUT_MS = 30_000;
 
@@ -85,6 +88,19 @@ export interface ConsumeOptions {
 }
 
 /**
+ * Options of `rebalance`, `expireMembers` and `redeliver`.
+ * @example await broker.rebalance('billing', { timeout: 30_000 });
+ */
+export interface ControlOptions {
+  /** In milliseconds. Default: 15,000. */
+  readonly timeout?: number;
+  /**
+   * Whether to wait for the members to react. Default: true, unless a `barrier` or `callback` fault is holding a request.
+   */
+  readonly wait?: boolean;
+}
+
+/**
  * Options of `queue`. Faults can target the queue's requests by `clientId`.
  * @example broker.queue('emails', { attempts: 3, clientId: 'mailer' });
  */
@@ -97,7 +113,10 @@ export type EmbeddedQueueOptions = QueueOptions & Pick<ConnectionOptions, 'clien
 export interface TestClock {
   /** Milliseconds since the epoch on the broker's clock. */
   now(): number;
-  /** Advances the broker's clock and fires all timers that become due, in order. Running consumers stay in their groups. */
+  /**
+   * Advances the broker's clock and fires all timers that become due, in order. Resolves once retention, timeouts and
+   * delayed messages have taken effect. Running consumers stay in their groups.
+   */
   advance(ms: number | bigint): Promise<void>;
 }
 
@@ -118,6 +137,8 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   readonly #findings: TestFindings;
   readonly #queues = new Set<Pick<Queue, 'close'>>();
   readonly #resets = new Mutex();
+  /** The extra members of two rebalances of one group would take each other's partitions. */
+  readonly #rebalances = new Semaphore({ perKey: 1 });
   #closing: Promise<void> | undefined;
   #transactions: Transactions;
   /** An abort controller that is triggered when a reset or close discards the broker's data. */
@@ -127,7 +148,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   constructor(what: 'broker' | 'cluster', parts: SharedParts, { broker }: LaunchedBroker, transactionalId: string) {
     this.#what = what;
     this.#parts = parts;
-    this.clock = parts.clock;
+    this.clock = { now: () => parts.clock.now(), advance: (ms) => this.#advance(ms) };
     this.faults = parts.faults;
     const schemasTopic = broker.settings.text('schema.registry.topic') ?? SCHEMAS_TOPIC;
     this.#systemTopics = new SystemTopics(schemasTopic, 'Use reset() to start afresh');
@@ -153,8 +174,8 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   }
 
   /** @internal */
-  protected abandonFaults(): void {
-    this.#parts.faults.abandon();
+  protected faultScopes(): Faults[] {
+    return [this.#parts.faults];
   }
 
   /** @internal */
@@ -264,7 +285,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
     this.#gone.abort();
     this.#gone = new AbortController();
     this.#transactions = new Transactions(this.#transactionalId);
-    this.abandonFaults();
+    for (const faults of this.faultScopes()) faults.abandon();
   }
 
   readonly #expectOpen = (): void => {
@@ -280,6 +301,37 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   protected settle<T>(callback: () => T | Promise<T>): Promise<T> {
     const expectOpen = (): void => void (this.running().length > 0 || this.#expectOpen());
     return waitFor({ ...this.#parts, expectOpen }, callback, { timeout: SETTLE_TIMEOUT_MS });
+  }
+
+  /** @internal Waits until `check` returns no obstacle to the effect of a method. `action` completes "cannot …". */
+  protected async takeEffect(action: string, check: () => Promise<string | undefined>): Promise<void> {
+    let obstacle: string | undefined = 'a broker has not responded';
+    try {
+      await this.settle(async () => {
+        obstacle = this.isOpen ? await check() : undefined;
+        return obstacle === undefined;
+      });
+    } catch (failure) {
+      if (this.isOpen) throw timedOut(action, SETTLE_TIMEOUT_MS, obstacle ?? String(failure));
+    }
+  }
+
+  async #advance(ms: number | bigint): Promise<void> {
+    const { clock } = this.#parts;
+    await clock.advance(ms);
+    const nowMs = clock.now();
+    const brokers = () => this.reachable().flatMap(({ broker, failure }) => (failure() ? [] : [broker]));
+
+    let monotonicMs: number | undefined;
+    await this.takeEffect('finish what the clock has triggered', async () => {
+      if (monotonicMs === undefined) await Promise.all(brokers().map((broker) => broker.catchUp()));
+      monotonicMs ??= clock.monotonic();
+      // A reset turns the clock back.
+      const at = { nowMs: Math.min(nowMs, clock.now()), monotonicMs };
+      return brokers()
+        .map((broker) => broker.overdueWork(at))
+        .find((work) => work !== undefined);
+    });
   }
 
   /** @internal Resolves once all reachable brokers have applied the latest metadata. */
@@ -531,39 +583,62 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   }
 
   /**
-   * Rewinds a group, so that its members rejoin and receive records again. By default, all its topics restart from the
-   * earliest offset.
+   * Rewinds a group, so that its members receive records again. By default, all its topics restart from the earliest
+   * offset. Resolves once the members have dropped their positions. Rejects if there is no record to deliver.
    */
   async redeliver(
     groupId: string,
-    from: { readonly topic?: string; readonly partition?: number; readonly offset?: Long } = {},
+    options: { readonly topic?: string; readonly partition?: number; readonly offset?: Long } & ControlOptions = {},
   ): Promise<void> {
-    const start = readOptions('redeliver', from, REDELIVER_OPTIONS);
-    return this.#runScenario(({ redeliver }, cluster) => redeliver(cluster, this.faults, groupId, start));
+    const given = readOptions('redeliver', options, REDELIVER_OPTIONS);
+    return this.#control(`redeliver records to group ${groupId}`, given, async (control) => {
+      const { redeliver } = await import('./faults/scenarios.ts');
+      await redeliver(control, this.#parts, groupId, given);
+    });
   }
 
   /**
-   * Waits up to `timeout` (default: 15,000 ms) until a group is stable, and then has another member join and leave it.
-   * The members of a streams or share group are expired instead.
+   * Has another member join and leave a group. Resolves once the members have revoked partitions, and the group is
+   * stable again. Rejects if its assignor moves no partition. The members of a streams or share group are expired instead.
    */
-  async rebalance(groupId: string, options: Pick<WaitOptions, 'timeout'> = {}): Promise<void> {
-    const { timeout = REBALANCE_TIMEOUT_MS } = readOptions('rebalance', options, { timeout: amountOf });
-    return this.#runScenario(({ rebalance }, cluster) => rebalance(cluster, groupId, timeout));
+  async rebalance(groupId: string, options: ControlOptions = {}): Promise<void> {
+    const given = readOptions('rebalance', options, CONTROL_OPTIONS);
+    return this.#control(`rebalance group ${groupId}`, given, async (control) => {
+      const { rebalance } = await import('./faults/rebalance.ts');
+      await this.#rebalances.run(groupId, () => rebalance(control, groupId));
+    });
   }
 
-  /** Removes all members from a group, as their session timeouts would. Live consumers then rejoin. */
-  expireMembers(groupId: string): Promise<void> {
-    return this.#runScenario(({ expireMembers }, cluster) => expireMembers(cluster, groupId));
+  /**
+   * Removes all members from a group, as their session timeouts would. Resolves once those that are running have lost
+   * their partitions and rejoined. Rejects if the group has no members.
+   */
+  async expireMembers(groupId: string, options: ControlOptions = {}): Promise<void> {
+    const given = readOptions('expireMembers', options, CONTROL_OPTIONS);
+    return this.#control(`expire the members of group ${groupId}`, given, async (control) => {
+      const { expireMembers } = await import('./faults/scenarios.ts');
+      await expireMembers(control, this.#parts, groupId);
+    });
   }
 
-  /** Fences a transactional producer and aborts its open transaction, as a second instance would. */
-  fenceProducer(transactionalId: string): Promise<void> {
-    return this.#runScenario(({ fenceProducer }, cluster) => fenceProducer(cluster, transactionalId));
+  /** Fences a transactional producer, as a second instance would. Resolves once its open transaction is aborted. */
+  async fenceProducer(transactionalId: string): Promise<void> {
+    const { fenceProducer } = await import('./faults/scenarios.ts');
+    return this.#inRealTime((cluster) => fenceProducer(cluster, transactionalId));
   }
 
-  async #runScenario(run: (scenarios: typeof Scenarios, cluster: Cluster) => Promise<void>): Promise<void> {
-    const scenarios = await import('./faults/scenarios.ts');
-    return this.#parts.timerHint.during(() => this.#inRealTime((cluster) => run(scenarios, cluster)));
+  async #control(action: string, options: ControlOptions, work: (control: Control) => Promise<void>): Promise<void> {
+    // The client of a held request cannot react before the caller releases it.
+    const { timeout = CONTROL_TIMEOUT_MS, wait = !this.faultScopes().some((each) => each.isPausingClient) } = options;
+    const cluster = this.#openLink().cluster.createChild({ clock: this.#parts.wallClock });
+    const control = new Control(action, cluster, wait, this.#gone.signal);
+    const done = control.run(timeout, work).finally(() => cluster.close());
+    if (wait) return this.#parts.timerHint.during(() => done);
+
+    await Promise.race([control.begun, done]);
+    done.catch((failure: Error) => {
+      if (control.hasNoEffect) this.#parts.faults.expectations.controlFailed(failure);
+    });
   }
 
   /** Runs `work` with a client whose timeouts are not affected by `clock.advance`. */

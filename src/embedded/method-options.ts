@@ -52,7 +52,9 @@ export const STREAM_OPTIONS = {
 
 export const WAIT_OPTIONS = { timeout: amountOf, interval: amountOf };
 
-export const REDELIVER_OPTIONS = { topic: stringOf, partition: integerOf, offset: integerOf };
+export const CONTROL_OPTIONS = { timeout: amountOf, wait: booleanOf };
+
+export const REDELIVER_OPTIONS = { topic: stringOf, partition: integerOf, offset: integerOf, ...CONTROL_OPTIONS };
 
 export const TRACE_OPTIONS = {
   after: integerOf,

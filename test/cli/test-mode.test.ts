@@ -236,6 +236,8 @@ describe('test mode with a single broker', () => {
     await samsa.call('POST /transactions', { offsets });
     expect((await samsa.call('POST /groups/billing/redeliver', { offset: 1 })).status).toBe(204);
     expect((await samsa.call('GET /groups/billing/offsets')).body.offsets).toMatchObject([{ offset: 1 }]);
+    const expired = await samsa.call('POST /groups/billing/expire', { wait: false, timeoutMs: 1_000 });
+    expect(expired).toMatchObject({ status: 400, body: { code: 'NO_EFFECT' } });
     for (const path of ['groups/x/redeliver', 'groups/x/rebalance', 'groups/x/expire', 'producers/x/fence']) {
       expect((await samsa.call(`POST /${path}`)).status, path).toBe(404);
     }

@@ -75,6 +75,8 @@ test('acknowledged messages are not lost when the leader is killed, and the kill
   const leader = await cluster.leaderOf('orders');
   await cluster.kill(leader);
   expect(leader.isRunning).toBe(false);
+  expect((await cluster.client.metadata([])).brokers).toHaveLength(2);
+  await expect(cluster.kill(leader)).rejects.toMatchObject({ code: 'NO_EFFECT' });
   await expect(connected(leader.address)).rejects.toThrow('ECONNREFUSED');
   await cluster.produce('orders', { value: 'milk', partition: 0 });
   expect((await cluster.leaderOf('orders')).nodeId).not.toBe(leader.nodeId);
@@ -105,10 +107,15 @@ test('a broker stops even if a client never closes its end of a connection', asy
 
 test('other brokers take over the partitions of an isolated broker, which later rejoins', async () => {
   const isolated = await cluster.leaderOf('orders');
-  cluster.isolate(isolated);
+  await cluster.isolate(isolated);
+  const partition = async () =>
+    (await cluster.getTopicMetadata('orders')).partitions.find((each) => each.partitionIndex === 0);
+  expect((await partition())?.isrNodes).not.toContain(isolated.nodeId);
   await cluster.produce('orders', { value: 'tea', partition: 0 });
   expect((await cluster.leaderOf('orders')).nodeId).not.toBe(isolated.nodeId);
   await cluster.heal(isolated);
+  expect((await partition())?.isrNodes).toContain(isolated.nodeId);
+  await expect(cluster.heal(isolated)).rejects.toMatchObject({ code: 'NO_EFFECT' });
   expect(text(await cluster.records('orders'))).toEqual(['tea']);
 });
 
@@ -145,7 +152,7 @@ test('a killed broker may lose unflushed writes and recovers them from other rep
   const values = Array.from({ length: 20 }, (_, index) => `${index}`);
   for (const value of values) await careless.produce('orders', { value });
   const leader = await careless.leaderOf('orders');
-  await careless.kill(leader);
+  await careless.kill(leader, { wait: false });
   await careless.start(leader);
   await careless.produce('orders', { value: 'last' });
   expect(text(await careless.records('orders'))).toEqual([...values, 'last']);

@@ -267,7 +267,7 @@ describe('scenarios', () => {
   test('redeliver() makes a connected consumer receive records again', async () => {
     const { broker } = await started();
     const seen = await consuming(broker);
-    await broker.redeliver('g', { offset: 1 });
+    await broker.redeliver('g', { offset: 1, timeout: POLL_TIMEOUT_MS });
     await expect.poll(() => seen.values).toEqual(['tea', 'milk', 'milk']);
   });
 
@@ -275,8 +275,9 @@ describe('scenarios', () => {
     const { broker } = await started();
     const { memberIds, values } = await consuming(broker);
     await broker.rebalance('g', { timeout: POLL_TIMEOUT_MS });
+    expect(broker.trace({ api: 'SyncGroup' })).toHaveLength(2);
     await expect.poll(() => memberIds).toEqual([memberIds[0], memberIds[0]]);
-    await broker.expireMembers('g');
+    await broker.expireMembers('g', { timeout: POLL_TIMEOUT_MS });
     await expect.poll(() => new Set(memberIds).size).toBe(2);
     expect(values).toEqual(['tea', 'milk']);
   });
@@ -298,6 +299,63 @@ describe('scenarios', () => {
     const rebalanced = broker.rebalance('g', { timeout: POLL_TIMEOUT_MS });
     await expect.poll(heartbeat).toEqual([2, 1, 2]);
     await rebalanced;
+  });
+
+  test.each(['rebalance', 'expireMembers', 'redeliver'] as const)(
+    '%s() in a callback does not wait for the member whose request is held',
+    async (scenario) => {
+      const { broker } = await started();
+      const { memberIds } = await consuming(broker);
+      const callback = () => broker[scenario]('g', { timeout: NEVER_MS });
+      broker.faults.inject({ api: 'OffsetCommit', group: 'g', count: 1, callback });
+      await broker.produce('b', { value: 'water' });
+      await expect.poll(() => memberIds).toHaveLength(2);
+      broker.faults.verify();
+    },
+  );
+
+  test('expireMembers() does not wait for a kafkajs handler to return', async () => {
+    const { broker } = await started();
+    const consumer = kafkaOf(broker).consumer({ groupId: 'g', sessionTimeout: NEVER_MS });
+    onTestFinished(() => consumer.disconnect());
+    await broker.produce('b', { value: 'tea' });
+    let expired: Promise<void> | undefined;
+    await consumer.subscribe({ topic: 'b', fromBeginning: true });
+    await consumer.run({ eachMessage: () => (expired ??= broker.expireMembers('g', { timeout: 7_000 })) });
+    await expect.poll(() => expired !== undefined).toBe(true);
+    await expired;
+  });
+
+  test('a rebalance that is not waited for is reported if it times out, and a reset ends one that is', async () => {
+    const { broker, client } = await started();
+    await broker.committedOffsets('g');
+    const member = { memberId: 'm', memberEpoch: 0, rebalanceTimeoutMs: NEVER_MS, topicPartitions: [] };
+    await client.request(api.consumerGroupHeartbeat, 1, { groupId: 'g', subscribedTopicNames: ['a'], ...member });
+    await client.close();
+
+    await broker.rebalance('g', { wait: false, timeout: 1_000 });
+    const problem = await broker.waitFor(() => {
+      try {
+        broker.faults.verify();
+        return false;
+      } catch (failure) {
+        return String(failure);
+      }
+    });
+    expect(problem).toContain('cannot rebalance group g within 1000 ms: its members have not revoked their partitions');
+
+    const ended = broker.rebalance('g', { timeout: NEVER_MS }).catch((failure: unknown) => failure);
+    await broker.reset();
+    expect(await ended).toBeInstanceOf(Error);
+  });
+
+  test('a scenario that can have no effect is an error', async () => {
+    const { broker } = await started();
+    await broker.produce('b', { value: 'tea' });
+    await broker.transaction((tx) => tx.commitOffsets('g', [{ topic: 'b', partition: 0, offset: 1 }]));
+    await expect(broker.expireMembers('g')).rejects.toMatchObject({ code: 'NO_EFFECT' });
+    await expect(broker.redeliver('g', { topic: 'a' })).rejects.toThrow('there is no record in a');
+    await expect(broker.redeliver('g', { topic: 'b', offset: 1 })).rejects.toThrow('no record from offset 1 in b');
   });
 
   test('fenceProducer() aborts the open transaction, and its producer cannot commit', async () => {

@@ -186,7 +186,7 @@ test("advancing a cluster's clock by a week expires records on all brokers, with
   const before = await leadership();
   const startMs = cluster.clock.now();
   await cluster.clock.advance(7 * DAY_MS);
-  await cluster.waitFor(async () => (await cluster.records('orders')).length === 0, POLL_TIMEOUT_MS);
+  expect(await cluster.records('orders')).toEqual([]);
   const { timestamp } = await cluster.produce('orders', { value: 'milk' });
   expect(timestamp).toBeGreaterThanOrEqual(startMs + 7 * DAY_MS);
   expect(await leadership()).toEqual(before);
@@ -214,6 +214,26 @@ describe.each([
     await samsa.clock.advance(7 * DAY_MS);
     await samsa.waitFor(async () => (await samsa.records('orders')).length === 0, POLL_TIMEOUT_MS);
   });
+});
+
+test('on a real disk, advancing the clock resolves only after delays, timeouts and retention have taken effect', async () => {
+  const topics = { delayed: 1, blocked: 1, expiring: { numPartitions: 4, configs: { 'retention.ms': DAY_MS } } };
+  await using broker = await startBroker({ storage: 'temporary', topics });
+  await broker.produce('delayed', { value: 'tea', delayMs: 10_000 });
+  await broker.clock.advance(10_000);
+  expect(await broker.records('delayed')).toHaveLength(1);
+
+  const transaction = broker.transaction(async (open) => {
+    await open.send('blocked', { value: 'aborted' });
+    await broker.produce('blocked', { value: 'tea' });
+    await broker.clock.advance(80_000);
+    expect(await broker.records('blocked')).toHaveLength(1);
+  });
+  await expect(transaction).rejects.toMatchObject({ error: expect.stringMatching(/FENCED|EPOCH/) });
+
+  for (const partition of [0, 1, 2, 3]) await broker.produce('expiring', { partition, value: 'tea' });
+  await broker.clock.advance(2 * DAY_MS);
+  expect(await broker.records('expiring')).toEqual([]);
 });
 
 test('advancing the clock during a write to a real disk does not make the disk look stalled', async () => {

@@ -94,7 +94,7 @@ test('a reset does not wait for the old ID of a member that has expired and rejo
   const UNKNOWN_MEMBER_ID = 25;
 
   const first = await join();
-  await broker.expireMembers(groupId);
+  await broker.expireMembers(groupId, { wait: false });
   expect(await heartbeat(first)).toBe(UNKNOWN_MEMBER_ID);
   const second = await join();
 

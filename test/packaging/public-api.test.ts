@@ -15,8 +15,8 @@ const BUILD_TIMEOUT_MS = 300_000;
 /** Every name listed here is public API and is covered by semantic versioning. Document a name before you add it. */
 const EXPORTS = {
   'samsa-kafka': `ApplicationFinding Broker BrokerConfig BrokerFailedError BrokerOptions ClusterBroker CommittedOffset ConfigError ConfigSources ConnectedClient
-    ConsumeOptions ConsumedMessage Decoded DecodedMessage EmbeddedBroker EmbeddedCluster EmbeddedQueueOptions Encodable ErrorName Fault FaultEffect FaultTarget
-    HttpServer InitState InjectedFault IsolateOptions Isolation KafkaError Logger Message MessageSchema MessageStream ProduceOptions
+    ConsumeOptions ConsumedMessage ControlOptions Decoded DecodedMessage EmbeddedBroker EmbeddedCluster EmbeddedQueueOptions Encodable ErrorName Fault FaultEffect FaultTarget
+    HttpServer InitState InjectedFault IsolateOptions Isolation KafkaError KillOptions Logger Message MessageSchema MessageStream ProduceOptions
     ProducedMessage Queue QueueMessage Reject Retry ServeHttpOptions StartBrokerOptions StartClusterOptions StartOffset
     StreamOptions TestClock TopicMetadata TraceFilter TracedRequest Transaction WaitOptions Worker loadBrokerConfig serveHttp silentLogger
     startBroker startCluster`,

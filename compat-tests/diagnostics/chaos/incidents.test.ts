@@ -82,6 +82,11 @@ describe.concurrent('an order service', () => {
     assert.match(gaps, /the 192 records after each topic's first 8/);
   });
 
+  // The default plan leaves these faults out.
+  for (const fault of ['rebalance:mid-batch:1', 'kill-in-rebalance:mid-batch:1']) {
+    fullTest(`that is correct passes the fault ${fault}`, async () => assertPasses(await judge('', chaosWith(fault))));
+  }
+
   for (const [bug, fault, verdict, cause] of BUGS) {
     (['ignores-status', 'no-key', 'offset-as-key'].includes(bug) ? test : fullTest)(
       `with the bug ${bug} is reported`,

@@ -178,7 +178,8 @@ def test_scenarios_act_on_groups_and_producers(samsa):
         transaction.commit_offset("billing", "orders", 0, 2)
     samsa.redeliver("billing", "orders", 0, 1)
     assert samsa.committed_offsets("billing") == {("orders", 0): 1}
-    samsa.expire_members("billing")
+    with pytest.raises(SamsaError, match="cannot expire the members of group billing: it has none"):
+        samsa.expire_members("billing", wait=False)
     with pytest.raises(SamsaTimeoutError, match="still Empty"):
         samsa.rebalance("billing", timeout=0)
     with pytest.raises(SamsaError, match="no producer has the transactional ID payments"):

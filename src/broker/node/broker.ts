@@ -133,6 +133,21 @@ export class Broker extends RunningNode {
     return this.#opened.parts.metadata.appliedImage().offset;
   }
 
+  /** After a test has advanced the clock, waits for the retention checks and the timeouts that have become due. */
+  async catchUp(): Promise<void> {
+    const { logs, groups, transactions, shareStates } = this.#opened.parts;
+    await Promise.all([logs, groups, transactions, shareStates].map((each) => each.catchUp()));
+  }
+
+  /** Describes work that was due at a time, and is still waiting for a partition's leader. */
+  overdueWork(at: { readonly nowMs: number; readonly monotonicMs: number }): string | undefined {
+    const { messageScheduler, transactions } = this.#opened.parts;
+    const topic = messageScheduler.overdueTopic(at.nowMs);
+    if (topic !== undefined) return `a delayed message has not been delivered to ${topic}`;
+    const transactionalId = transactions.stillAborting(at.monotonicMs);
+    return transactionalId === undefined ? undefined : `the transaction of ${transactionalId} has not been aborted`;
+  }
+
   /** Resolves when the coordinators have loaded the partitions that this broker leads. Startup does not wait for it. */
   coordinatorsLoaded(): Promise<void> {
     return this.#opened.parts.coordinators.allLoaded();

@@ -250,6 +250,23 @@ export class MessageScheduler extends Coordinator<SchedulerShard, SchedulerRecor
     return { byTopic, overdueMs };
   }
 
+  /** A topic that still lacks a message that was due at this time. A mirror topic gets none before its promotion. */
+  overdueTopic(atMs: number): string | undefined {
+    const { image, expiryClock } = this.#options;
+    for (const { state } of this.#loaded.values()) {
+      for (const { key, number, delivery } of state.targets) {
+        const topic = image().topicsById.get(key.topicId)?.name;
+        if (topic === undefined || isMirrorTopic(image(), key.topicId)) continue;
+        const dueTimes = [
+          state.index.nextDueMs(number),
+          ...(delivery?.ids ?? []).map((id) => state.index.get(id)?.dueMs),
+        ];
+        if (dueTimes.some((dueMs) => dueMs !== undefined && dueMs <= atMs - expiryClock.deliveryLagMs)) return topic;
+      }
+    }
+    return undefined;
+  }
+
   /** Reads the target's messages that are due first, if this broker has loaded its scheduler partition. */
   async nextMessages(key: TargetKey, max: number): Promise<ScheduledMessage[]> {
     const shard = [...this.#loaded.values()].find(({ state }) => state.find(key) !== undefined);

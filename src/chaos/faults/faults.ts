@@ -30,6 +30,8 @@ const IN_FLIGHT_MS = 2000;
 const EXITING_MS = 6000;
 /** How long a member needs to notice a rebalance. The default heartbeat interval is 3 s. */
 const NOTICE_MS = 4000;
+/** How long a whole rebalance may take, including the time for which a fault holds the members' requests. */
+const REBALANCE_MS = 4 * NOTICE_MS;
 /** In the backlog fault, calls to dependencies are delayed by this much per record, up to `MAX_SLOW_MS` in total. */
 const SLOW_RECORD_MS = 100;
 const MAX_SLOW_MS = 60_000;
@@ -156,15 +158,21 @@ const terminateAtRequest = atMoment(HOLD_ALL, async (run, trap) => {
   await restart(run, trap);
 });
 
-/** Starts a rebalance of each group. The result settles when the extra member has left again. */
-async function rebalanceGroups(run: Run): Promise<{ readonly done: Promise<unknown[]> }> {
+/** Starts a rebalance of each group. The result settles when they have ended, with the failure of each that failed. */
+async function rebalanceGroups(run: Run, timeoutMs: number): Promise<{ readonly done: Promise<unknown[]> }> {
   await run.act('another member joins the group, and leaves');
   await run.input.releaseDuringFault();
-  // The application may be killed, or be too busy to take part.
-  const failed = tolerate('REQUEST_TIMED_OUT', 'UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH', 'GROUP_ID_NOT_FOUND');
+  // The application may be killed, be too busy to take part, or have no partition that its assignor would move.
+  const failed = tolerate(
+    'REQUEST_TIMED_OUT',
+    'UNKNOWN_MEMBER_ID',
+    'FENCED_MEMBER_EPOCH',
+    'GROUP_ID_NOT_FOUND',
+    'INVALID_REQUEST',
+  );
   const done = Promise.all(
     Array.from(run.history.joinedGroups, (group) =>
-      run.broker.call('POST', route`/groups/${group}/rebalance`, { timeoutMs: 2 * NOTICE_MS }).catch(failed),
+      run.broker.call('POST', route`/groups/${group}/rebalance`, { timeoutMs, wait: true }).catch(failed),
     ),
   );
   // Avoid an unhandled rejection if the run is interrupted before the caller awaits the result.
@@ -242,7 +250,7 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
     (run.setup.flags.brokers === undefined ? moveLeaderOfOneBroker : moveLeaderInCluster)(run, ...rest),
 
   rebalance: atMoment(HOLD_ALL, async (run, trap) => {
-    const { done } = await rebalanceGroups(run);
+    const { done } = await rebalanceGroups(run, REBALANCE_MS);
     await run.timing.hold(NOTICE_MS);
     await trap.remove();
     for (const failure of await done) {
@@ -253,7 +261,7 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
   'kill-in-rebalance': atMoment(HOLD_ALL, async (run, trap) => {
     // A member rejoins after it has revoked its partitions. Only the classic protocol has a request for that.
     const rejoin = await Trap.set(run, [{ api: 'JoinGroup', barrier: true }]);
-    const { done } = await rebalanceGroups(run);
+    const { done } = await rebalanceGroups(run, 2 * NOTICE_MS);
     if (!(await run.timing.hold(NOTICE_MS, rejoin.hasFired)) && run.history.apis.has('JoinGroup')) {
       await trap.remove();
       await run.timing.hold(NOTICE_MS, rejoin.hasFired);
@@ -333,7 +341,7 @@ export const INJECT: Readonly<Record<FaultName, Inject>> = {
 
     const rebalances = [];
     while (rebalances.length < BUSY_REBALANCES && run.app.exit === undefined) {
-      rebalances.push((await rebalanceGroups(run)).done);
+      rebalances.push((await rebalanceGroups(run, REBALANCE_MS)).done);
       await trickle(run, NOTICE_MS / TRICKLE_MS);
     }
 

@@ -306,7 +306,10 @@ export class Run {
       history.openTransactions.delete(id);
     }
     for (const group of history.joinedGroups) {
-      await broker.call('POST', route`/groups/${group}/expire`).catch(tolerate('GROUP_ID_NOT_FOUND'));
+      // The application may be paused, and its group may have no members left.
+      await broker
+        .call('POST', route`/groups/${group}/expire`, { wait: false })
+        .catch(tolerate('GROUP_ID_NOT_FOUND', 'INVALID_REQUEST'));
     }
   }
 

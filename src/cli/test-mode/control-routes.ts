@@ -15,7 +15,7 @@ import type { EmbeddedCluster } from '../../embedded/cluster/embedded-cluster.ts
 import type { EmbeddedBroker } from '../../embedded/embedded-broker.ts';
 import type { InjectedFault } from '../../embedded/faults/active-fault.ts';
 import type { Fault } from '../../embedded/faults/fault.ts';
-import { PRODUCE_OPTIONS, REDELIVER_OPTIONS, TRACE_OPTIONS } from '../../embedded/method-options.ts';
+import { PRODUCE_OPTIONS, TRACE_OPTIONS } from '../../embedded/method-options.ts';
 import {
   amountOf,
   booleanOf,
@@ -213,15 +213,25 @@ function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
   ];
 }
 
+const CONTROL_FIELDS = ['timeoutMs', 'wait'];
+
+function controlOptionsOf({ timeoutMs, ...fields }: Timed): WaitOptions {
+  return { ...fields, ...waitOptionsOf({ timeoutMs }) };
+}
+
 function scenarioRoutes(target: Target): Route[] {
   return [
-    route('POST /groups/{group}/redeliver', Object.keys(REDELIVER_OPTIONS), ({ group, ...from }: OfGroup) =>
-      target.redeliver(group, from),
+    route(
+      'POST /groups/{group}/redeliver',
+      ['topic', 'partition', 'offset', ...CONTROL_FIELDS],
+      ({ group, ...fields }: OfGroup) => target.redeliver(group, controlOptionsOf(fields)),
     ),
-    route('POST /groups/{group}/rebalance', ['timeoutMs'], (request: OfGroup & Timed) =>
-      target.rebalance(request.group, waitOptionsOf(request)),
+    route('POST /groups/{group}/rebalance', CONTROL_FIELDS, ({ group, ...fields }: OfGroup) =>
+      target.rebalance(group, controlOptionsOf(fields)),
     ),
-    route('POST /groups/{group}/expire', [], ({ group }: OfGroup) => target.expireMembers(group)),
+    route('POST /groups/{group}/expire', CONTROL_FIELDS, ({ group, ...fields }: OfGroup) =>
+      target.expireMembers(group, controlOptionsOf(fields)),
+    ),
     route('POST /producers/{transactionalId}/fence', [], (request: { transactionalId: string }) =>
       target.fenceProducer(request.transactionalId),
     ),
@@ -382,10 +392,11 @@ function clusterRoutes(target: Target): Route[] {
     route('GET /controller', ['timeoutMs'], (request) =>
       waiting(request, (options) => target.activeController(options)).then(describeBroker),
     ),
-    ...(['kill', 'stop', 'start', 'restart', 'heal'] as const).map((action) =>
+    ...(['stop', 'start', 'restart', 'heal'] as const).map((action) =>
       onBroker(action, [], (broker) => cluster()[action](broker)),
     ),
-    onBroker('isolate', ['fromClients'], (broker, options) => cluster().isolate(broker, options)),
+    onBroker('kill', ['wait'], (broker, options) => cluster().kill(broker, options)),
+    onBroker('isolate', ['fromClients', 'wait'], (broker, options) => cluster().isolate(broker, options)),
     route('POST /heal', [], () => cluster().heal()),
   ];
 }

@@ -115,6 +115,7 @@ function send(response: ServerResponse, status: number, type: string, body: stri
  * built-in error types, such as `TypeError`.
  */
 function isInvalidInput(failure: unknown): failure is Error {
+  if (codeOf(failure) === 'NO_EFFECT') return true;
   return [TypeError, RangeError, SyntaxError, URIError, UnmetFaultsError].some((type) => failure instanceof type);
 }
 

@@ -18,8 +18,8 @@ import { Reader } from '../../../protocol/wire/reader.ts';
  */
 const VERSION = 1;
 
-export function writeSubscription(topics: readonly string[]): Buffer {
-  return write(consumerProtocolSubscription, { topics: [...topics] });
+export function writeSubscription(topics: readonly string[], userData: Buffer | null = null): Buffer {
+  return write(consumerProtocolSubscription, { topics: [...topics], userData });
 }
 
 /**
@@ -34,10 +34,15 @@ export function subscriptionsOf(
 
 /** Returns the topics in an encoded subscription, or an empty list if it cannot be decoded. */
 export function readSubscription(bytes: Buffer): string[] {
+  return readableSubscription(bytes)?.topics ?? [];
+}
+
+/** Returns undefined if the subscription cannot be decoded. */
+export function readableSubscription(bytes: Buffer): Decoded<typeof consumerProtocolSubscription> | undefined {
   try {
-    return read(consumerProtocolSubscription, bytes).topics;
+    return read(consumerProtocolSubscription, bytes);
   } catch (failure) {
-    if (failure instanceof DecodeError) return [];
+    if (failure instanceof DecodeError) return undefined;
     throw failure;
   }
 }

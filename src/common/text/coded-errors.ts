@@ -29,6 +29,7 @@ export const ERROR_CLASSES = {
   NOT_COMPACTED: Error,
 
   UNMET_FAULTS: Error,
+  NO_EFFECT: Error,
   FINDINGS: Error,
   HANDLER_FAILED: Error,
 } as const;

@@ -122,6 +122,11 @@ export class ClusterNode implements ClusterBroker {
     return this.#launched !== undefined;
   }
 
+  /** Unlike `isRunning`, also true while the broker starts or shuts down. */
+  get hasProcess(): boolean {
+    return this.#machine.isRunning;
+  }
+
   get address(): string {
     return this.#address;
   }

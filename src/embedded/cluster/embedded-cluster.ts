@@ -1,3 +1,4 @@
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { clientConfig, parseAddress } from '../../client/connection/client-config.ts';
 import type { BrokerLink } from '../../client/connection/connection-pool.ts';
@@ -6,6 +7,7 @@ import { type Clock, SystemClock } from '../../common/platform/clock.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { codedError } from '../../common/text/coded-errors.ts';
 import { EmbeddedTarget } from '../embedded-target.ts';
+import type { Faults } from '../faults/faults.ts';
 import type { LaunchedBroker } from '../launch.ts';
 import { OWN_CLIENT_ID } from '../link.ts';
 import { booleanOf, readOptions } from '../read-options.ts';
@@ -22,10 +24,19 @@ const TIMEOUT_MS = 30_000;
 const RETRY_MS = 50;
 
 /**
- * Options of `cluster.isolate`.
- * @example cluster.isolate(1, { fromClients: true });
+ * Options of `cluster.kill`.
+ * @example await cluster.kill(1, { wait: false });
  */
-export interface IsolateOptions {
+export interface KillOptions {
+  /** Whether to wait until the other brokers have taken over. Default: true. */
+  readonly wait?: boolean;
+}
+
+/**
+ * Options of `cluster.isolate`.
+ * @example await cluster.isolate(1, { fromClients: true });
+ */
+export interface IsolateOptions extends KillOptions {
   /** Whether to cut the broker off from clients too. Default: false. */
   readonly fromClients?: boolean;
 }
@@ -71,7 +82,7 @@ export class EmbeddedCluster extends EmbeddedTarget {
 
   /** @internal */
   protected override reachable(): LaunchedBroker[] {
-    return this.#nodes.filter((node) => node.isRunning && !this.#isolated.has(node)).map(({ launched }) => launched);
+    return this.#reachableNodes().map(({ launched }) => launched);
   }
 
   /**
@@ -86,10 +97,37 @@ export class EmbeddedCluster extends EmbeddedTarget {
 
   /**
    * Kills a broker, like `kill -9`: its connections drop, its port refuses new ones, and other brokers are not
-   * notified. Its disk is kept for the next `start`.
+   * notified. Its disk is kept for the next `start`. Resolves once the others have taken over, if they have a quorum.
+   * Rejects if the broker is not running.
    */
-  async kill(which: BrokerRef): Promise<void> {
-    await this.#node(which).kill();
+  async kill(which: BrokerRef, options: KillOptions = {}): Promise<void> {
+    const { wait = true } = readOptions('kill', options, { wait: booleanOf });
+    const node = this.#node(which);
+    if (!node.hasProcess) throw codedError('NO_EFFECT', `cannot kill broker ${node.nodeId}: it is not running`);
+    await node.kill();
+    if (wait) await this.#failover(node);
+  }
+
+  #failover(lost: ClusterNode): Promise<void> {
+    return this.takeEffect(`fail over from broker ${lost.nodeId}`, async () => {
+      const isBack = lost.hasProcess && !this.#isolated.has(lost);
+      if (isBack || !this.#hasQuorum()) return undefined;
+      const unaware = this.#reachableNodes().find(({ broker }) => {
+        const { brokers, controllerId, offset } = broker.credentials.image();
+        const isLive = brokers.get(lost.nodeId)?.fenced === false || controllerId === lost.nodeId;
+        return isLive || broker.appliedMetadataOffset < offset;
+      });
+      return unaware && `broker ${unaware.nodeId} has not noticed that it is gone`;
+    });
+  }
+
+  #reachableNodes(): ClusterNode[] {
+    return this.#nodes.filter((node) => node.isRunning && !this.#isolated.has(node));
+  }
+
+  #hasQuorum(): boolean {
+    const { controllers } = this.#parts;
+    return this.#reachableNodes().filter(({ nodeId }) => controllers.includes(nodeId)).length > controllers.length / 2;
   }
 
   /** Shuts down a broker gracefully: leadership of its partitions moves to other brokers first. */
@@ -108,9 +146,12 @@ export class EmbeddedCluster extends EmbeddedTarget {
     await this.start(which);
   }
 
-  /** Cuts a broker off from the other brokers. Connections stay open, but requests get no response until `heal`. */
-  isolate(which: BrokerRef, options: IsolateOptions = {}): void {
-    const { fromClients } = readOptions('isolate', options, { fromClients: booleanOf });
+  /**
+   * Cuts a broker off from the other brokers at once. Connections stay open, but requests get no response until `heal`.
+   * Resolves once the others have taken over, if they have a quorum.
+   */
+  isolate(which: BrokerRef, options: IsolateOptions = {}): Promise<void> {
+    const { fromClients, wait = true } = readOptions('isolate', options, { fromClients: booleanOf, wait: booleanOf });
     const node = this.#node(which);
     const { links } = this.#parts.network;
     this.#isolated.add(node);
@@ -119,15 +160,27 @@ export class EmbeddedCluster extends EmbeddedTarget {
     if (fromClients) links.cut(node.name, CLIENTS);
     node.disconnect();
     this.#parts.changed();
+    return wait ? this.#failover(node) : Promise.resolve();
   }
 
   /**
    * Reconnects an isolated broker, or all isolated brokers if none is given. Resolves once all connected brokers have
-   * the same metadata. Until then, a former leader could serve stale messages to clients.
+   * the same metadata and, if they have a quorum, the reconnected replicas are in sync again. Rejects if the given broker
+   * is not isolated.
    */
   async heal(which?: BrokerRef): Promise<void> {
+    const nodes = which === undefined ? [...this.#isolated] : [this.#node(which)];
+    const connected = nodes.find((node) => !this.#isolated.has(node));
+    if (connected) throw codedError('NO_EFFECT', `cannot heal broker ${connected.nodeId}: it is not isolated`);
+
+    await this.#reconnect(nodes);
+    for (const node of nodes) await this.takeEffect(`heal broker ${node.nodeId}`, () => this.#whyNotBack(node));
+    if (this.reachable().length > 0) await this.syncMetadata();
+  }
+
+  async #reconnect(nodes: readonly ClusterNode[]): Promise<void> {
     const { links } = this.#parts.network;
-    for (const node of which === undefined ? [...this.#isolated] : [this.#node(which)]) {
+    for (const node of nodes) {
       this.#isolated.delete(node);
       links.mend(node.name, CLIENTS);
       for (const other of this.#nodes) if (!this.#isolated.has(other)) links.mend(node.name, other.name);
@@ -135,9 +188,27 @@ export class EmbeddedCluster extends EmbeddedTarget {
     if (this.reachable().length > 0) await this.syncMetadata();
   }
 
+  async #whyNotBack(node: ClusterNode): Promise<string | undefined> {
+    if (!this.#reachableNodes().includes(node) || !this.#hasQuorum()) return undefined;
+    // A session that has almost run out would otherwise expire after the call.
+    await node.broker.renewSession();
+    await this.syncMetadata();
+
+    const { brokers, topicsByName } = node.broker.credentials.image();
+    if (brokers.get(node.nodeId)?.fenced !== false) return 'it is still fenced';
+    const leaders = this.#reachableNodes().map(({ nodeId }) => nodeId);
+    for (const { name: topic, partitions } of topicsByName.values()) {
+      for (const { partition, leader, replicas, isr } of partitions.values()) {
+        const isBehind = leaders.includes(leader) && replicas.includes(node.nodeId) && !isr.includes(node.nodeId);
+        if (isBehind) return `its replica of ${partitionName({ topic, partition })} is not in sync`;
+      }
+    }
+    return undefined;
+  }
+
   /** @internal */
   protected async recover(): Promise<void> {
-    await this.heal();
+    await this.#reconnect([...this.#isolated]);
     await Promise.all(this.#nodes.map((node) => node.start()));
     if (this.#wasIsolatedSinceReset) await this.#renewSessions();
     await this.settle(() => this.#nodes.every((node) => this.#knowsAll(node)));
@@ -160,9 +231,8 @@ export class EmbeddedCluster extends EmbeddedTarget {
   }
 
   /** @internal */
-  protected override abandonFaults(): void {
-    super.abandonFaults();
-    for (const { faults } of this.#nodes) faults.abandon();
+  protected override faultScopes(): Faults[] {
+    return [...super.faultScopes(), ...this.#nodes.map(({ faults }) => faults)];
   }
 
   /** @internal */

@@ -11,6 +11,8 @@ export class Expectations {
   readonly #expected = new Set<ActiveFault>();
   /** The first failure of each callback. */
   readonly #failures = new Map<ActiveFault, unknown>();
+  /** The failures of methods such as `rebalance`, if their callers did not wait for the effect. */
+  readonly #lateFailures: Error[] = [];
 
   add(active: ActiveFault): void {
     if (active.fault.optional !== true) this.#expected.add(active);
@@ -18,6 +20,10 @@ export class Expectations {
 
   callbackFailed(active: ActiveFault, failure: unknown): void {
     if (!this.#failures.has(active)) this.#failures.set(active, failure);
+  }
+
+  controlFailed(failure: Error): void {
+    this.#lateFailures.push(failure);
   }
 
   verify(): void {
@@ -38,6 +44,7 @@ export class Expectations {
     this.#expected.clear();
     this.#failures.clear();
     const lines = [
+      ...this.#lateFailures.splice(0).map(({ message }) => message),
       ...failures.map(([active, failure]) => `the callback of ${active} failed: ${failure}`),
       ...unfired.map((active) => `${active} never fired. ${active.whyNotFired()}`),
     ];

@@ -129,6 +129,11 @@ export class Faults {
     return undefined;
   }
 
+  /** Whether a barrier or a callback is holding a request, whose client then waits for the test. */
+  get isPausingClient(): boolean {
+    return [...this.#holding].some(({ fault }) => 'barrier' in fault || 'callback' in fault);
+  }
+
   /** Whether a fault stops every heartbeat of a client in a group, for as long as it is active. */
   blocksHeartbeats(clientId: string, groupId: string | null): boolean {
     return [...this.#active].some(({ fault }) => {

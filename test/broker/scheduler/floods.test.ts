@@ -15,6 +15,7 @@ import { SchedulerClient } from '../../../src/broker/scheduler/scheduler-client.
 import { SchedulerShard } from '../../../src/broker/scheduler/scheduler-shard.ts';
 import { BytePool } from '../../../src/common/async/byte-pool.ts';
 import { TimeBudget } from '../../../src/common/async/time-budget.ts';
+import { AdjustableClock } from '../../../src/common/platform/adjustable-clock.ts';
 import { startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
 import { RawClient } from '../../support/raw-client.ts';
@@ -327,10 +328,13 @@ test('messages that are due together are not all read, or removed, in one event 
   });
   const mostRead = mostPerIteration(() => read);
   const mostRemoved = mostPerIteration(() => removed);
-  await broker.clock.advance(HOUR_MS);
+  const timersFired = vi.spyOn(AdjustableClock.prototype, 'advance');
+  const advanced = broker.clock.advance(HOUR_MS);
+  await timersFired.mock.results[0]!.value;
   await expect.poll(() => waiting.length, { timeout: POLL_TIMEOUT_MS }).toBe(20);
   readers.mockRestore();
   for (const resume of waiting) resume();
+  await advanced;
   await expect.poll(() => removed, { timeout: POLL_TIMEOUT_MS }).toBe(1000);
   expect(mostRead()).toBeLessThanOrEqual(250);
   expect(mostRemoved()).toBeLessThanOrEqual(250);

@@ -65,7 +65,7 @@ test('killing each broker in turn loses no messages and never redelivers an ackn
   for (const broker of cluster.brokers) {
     await send();
     await cluster.waitFor(() => handled.size > sent - 140, POLL_TIMEOUT_MS);
-    await cluster.kill(broker);
+    await cluster.kill(broker, { wait: false });
     await send();
     await cluster.waitFor(() => handled.size === sent, POLL_TIMEOUT_MS);
     await cluster.start(broker);
@@ -89,7 +89,7 @@ test('a worker fails over from an isolated leader, whether or not that leader st
     for (const event of ['lost', 'warning'] as const) worker.on(event, () => {});
     await worker.ready();
     // Isolate the worker's first bootstrap server.
-    cluster.isolate(1, { fromClients });
+    await cluster.isolate(1, { fromClients, wait: false });
     await cluster.produce(
       'jobs',
       [0, 1, 2].map((partition) => ({ partition, value: `${partition}` })),

@@ -31,7 +31,7 @@ export async function greet(): Promise<string | undefined> {
 export async function fail(): Promise<string[]> {
   await using cluster = await startCluster({ topics: { orders: 3 }, logger: console });
   await cluster.kill(1);
-  cluster.isolate(await cluster.leaderOf('orders', 2), { fromClients: true });
+  await cluster.isolate(await cluster.leaderOf('orders', 2), { fromClients: true });
   await cluster.clock.advance(1);
   // @ts-expect-error a broker is named by its ID
   await cluster.kill('1');

@@ -462,18 +462,40 @@ class Broker:
         return [decode(TracedRequest, {**each, **each["client"]}) for each in requests]
 
     def redeliver(
-        self, group: str, topic: str | None = None, partition: int | None = None, offset: int | None = None
+        self,
+        group: str,
+        topic: str | None = None,
+        partition: int | None = None,
+        offset: int | None = None,
+        *,
+        timeout: Duration | None = None,
+        wait: bool | None = None,
     ) -> None:
-        """Rewinds a group, by default to the beginning of all its topics. Its members rejoin, and read from there."""
-        self._call("POST", "groups", group, "redeliver", topic=topic, partition=partition, offset=offset)
+        """Rewinds a group, by default to the beginning of all its topics, and waits until its members have noticed.
 
-    def rebalance(self, group: str, *, timeout: Duration | None = None) -> None:
-        """Waits until a group is stable, and then has another member join and leave it."""
-        self._call("POST", "groups", group, "rebalance", timeoutMs=self._process.timeout_ms(timeout))
+        Raises if there is no record to deliver. See `rebalance` for `wait`.
+        """
+        self._control(group, "redeliver", timeout, wait, topic=topic, partition=partition, offset=offset)
 
-    def expire_members(self, group: str) -> None:
-        """Ends the sessions of a group's members, which lose their partitions and cannot commit."""
-        self._call("POST", "groups", group, "expire")
+    def rebalance(self, group: str, *, timeout: Duration | None = None, wait: bool | None = None) -> None:
+        """Has another member join and leave, and waits until the members have revoked partitions and rejoined.
+
+        Raises if the group's assignor moves no partition.
+
+        Args:
+            group: The group ID.
+            timeout: How long the members may take.
+            wait: Pass False if this thread polls the consumer. Default: True, unless a barrier or a callback is holding
+                a request.
+        """
+        self._control(group, "rebalance", timeout, wait)
+
+    def expire_members(self, group: str, *, timeout: Duration | None = None, wait: bool | None = None) -> None:
+        """Ends the sessions of a group's members, and waits until they have noticed that they lost their partitions.
+
+        Raises if the group has no members. See `rebalance` for `wait`.
+        """
+        self._control(group, "expire", timeout, wait)
 
     def fence_producer(self, transactional_id: str) -> None:
         """Takes over a transactional ID, which aborts its open transaction and fences its producer."""
@@ -510,6 +532,9 @@ class Broker:
         __tracebackhide__ = True
         return self._call("POST", kind, name, "wait", timeoutMs=self._process.timeout_ms(timeout), **fields)
 
+    def _control(self, group: str, action: str, timeout: Duration | None, wait: bool | None, **fields: Any) -> None:
+        self._call("POST", "groups", group, action, timeoutMs=self._process.timeout_ms(timeout), wait=wait, **fields)
+
     def _node(self, status: Any) -> Node:
         return Node(status["nodeId"], status["address"], self._process)
 
@@ -517,9 +542,9 @@ class Broker:
 class Cluster(Broker):
     """Several brokers that can be killed, restarted and isolated. Methods take a `Node` or a node ID."""
 
-    def kill(self, node: Node | int) -> None:
-        """Like `kill -9`. The broker keeps its disk."""
-        self._call("POST", "brokers", _node_id(node), "kill")
+    def kill(self, node: Node | int, *, wait: bool = True) -> None:
+        """Like `kill -9`. The broker keeps its disk. Waits until the others have taken over, if they have a quorum."""
+        self._call("POST", "brokers", _node_id(node), "kill", wait=wait)
 
     def stop(self, node: Node | int) -> None:
         """Shuts the broker down gracefully."""
@@ -532,12 +557,12 @@ class Cluster(Broker):
     def restart(self, node: Node | int) -> None:
         self._call("POST", "brokers", _node_id(node), "restart")
 
-    def isolate(self, node: Node | int, *, from_clients: bool = False) -> None:
-        """Cuts the broker off from the other brokers, and optionally from clients."""
-        self._call("POST", "brokers", _node_id(node), "isolate", fromClients=from_clients)
+    def isolate(self, node: Node | int, *, from_clients: bool = False, wait: bool = True) -> None:
+        """Cuts the broker off from the other brokers, and optionally from clients. Waits like `kill`."""
+        self._call("POST", "brokers", _node_id(node), "isolate", fromClients=from_clients, wait=wait)
 
     def heal(self, node: Node | int | None = None) -> None:
-        """Reconnects an isolated broker, or all of them."""
+        """Reconnects an isolated broker, or all of them, and waits until their replicas are in sync."""
         self._call("POST", *(() if node is None else ("brokers", _node_id(node))), "heal")
 
 

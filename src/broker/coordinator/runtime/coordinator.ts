@@ -3,6 +3,7 @@ import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import type { Change, TopicImage } from '../../metadata/image/image.ts';
 import { CoordinatorRuntime, type RuntimeOptions } from './coordinator-runtime.ts';
+import { NOTHING } from './decision.ts';
 import type { Shard, ShardPorts } from './shard.ts';
 import type { RunnerPorts } from './shard-runner.ts';
 
@@ -50,6 +51,13 @@ export abstract class Coordinator<S extends Shard<R>, R> {
    */
   resign(partition: number, leaderEpoch: number | null): void {
     this.runtime.resign(partition, leaderEpoch);
+  }
+
+  /** Resolves when the maintenance that is due has run, and the writes of the timers that have fired are committed. */
+  async catchUp(): Promise<void> {
+    await this.#upkeep.catchUp();
+    // A partition whose write fails is unloaded or reverted, and has no pending writes either.
+    await Promise.allSettled(this.runtime.writeAll('catch-up', () => NOTHING));
   }
 
   /** The partitions that are fully loaded. A `list` call without an `await` in between covers all of them. */

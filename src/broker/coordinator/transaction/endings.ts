@@ -111,6 +111,14 @@ export class TransactionEndings {
     return this.#endings.get(transactionalId)?.waiting;
   }
 
+  /** The ID of a transaction that began to be aborted by this monotonic time, and still lacks markers. */
+  stillAborting(sinceMs: number): string | undefined {
+    for (const [transactionalId, { transaction, startedMs }] of this.#endings) {
+      if (transaction.state !== 'PREPARE_COMMIT' && startedMs <= sinceMs) return transactionalId;
+    }
+    return undefined;
+  }
+
   /**
    * Resolves when the next transaction for this ID can start, or after `timeoutMs`. Returns undefined if it can start
    * now.

@@ -106,6 +106,11 @@ export class TransactionCoordinator extends Coordinator<TransactionShard, Transa
     );
   }
 
+  /** See `TransactionEndings.stillAborting`. */
+  stillAborting(sinceMs: number): string | undefined {
+    return this.#endings.stillAborting(sinceMs);
+  }
+
   /**
    * Resolves with the producer ID and epoch. Rejects with CONCURRENT_TRANSACTIONS if an open transaction must be
    * aborted first; the producer then retries.

@@ -372,6 +372,11 @@ export class LogManager {
     return deleted;
   }
 
+  /** Resolves when the retention checks that are due have ended. */
+  catchUp(): Promise<void> {
+    return this.#tasks.catchUp('retention');
+  }
+
   /** Frees the space of the deleted logs now, instead of after `file.delete.delay.ms`. */
   async purgeDeleted(): Promise<void> {
     await this.#changes.settled();

@@ -384,24 +384,47 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     if (!problems.isEmpty()) throw new AssertionError(String.join("\n", problems), cause);
   }
 
-  /** Rewinds a group to the beginning of all its topics. Its members rejoin, and receive the records again. */
+  /**
+   * Rewinds a group to the beginning of all its topics, and waits until its members have noticed. They then receive the
+   * records again. Throws if there is no record to deliver.
+   */
   public void redeliver(String group) {
-    process.post("/groups/" + encode(group) + "/redeliver");
+    control(group, "redeliver");
   }
 
   /** Like {@link #redeliver(String)}, but from an offset of one partition. */
   public void redeliver(String group, String topic, int partition, long offset) {
-    process.post("/groups/" + encode(group) + "/redeliver", "topic", topic, "partition", partition, "offset", offset);
+    control(group, "redeliver", "topic", topic, "partition", partition, "offset", offset);
   }
 
-  /** Waits until a group is stable, and then has another member join and leave it. */
+  /**
+   * Has another member join and leave a group, and waits until the members have revoked partitions and rejoined. It does
+   * not wait while a barrier or a callback is holding a request. Throws if the group's assignor moves no partition.
+   */
   public void rebalance(String group) {
-    process.await("/groups/" + encode(group) + "/rebalance", waitTimeout);
+    control(group, "rebalance");
   }
 
-  /** Ends the sessions of a group's members, which lose their partitions and cannot commit. */
+  /** Like {@link #rebalance(String)}. Pass false if this thread polls the consumer. */
+  public void rebalance(String group, boolean wait) {
+    control(group, "rebalance", "wait", wait);
+  }
+
+  /**
+   * Ends the sessions of a group's members, and waits until they have noticed that they lost their partitions. It does
+   * not wait while a barrier or a callback is holding a request. Throws if the group has no members.
+   */
   public void expireMembers(String group) {
-    process.post("/groups/" + encode(group) + "/expire");
+    control(group, "expire");
+  }
+
+  /** Like {@link #expireMembers(String)}. Pass false to continue before the members have noticed. */
+  public void expireMembers(String group, boolean wait) {
+    control(group, "expire", "wait", wait);
+  }
+
+  private void control(String group, String action, Object... fields) {
+    process.await("/groups/" + encode(group) + "/" + action, waitTimeout, fields);
   }
 
   /** Takes over a transactional ID, which aborts its open transaction and fences its producer. */

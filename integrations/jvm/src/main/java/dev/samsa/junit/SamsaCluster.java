@@ -11,9 +11,14 @@ public final class SamsaCluster extends SamsaBroker {
     super(process, options);
   }
 
-  /** Kills a broker like {@code kill -9}. Its disk is kept. */
+  /** Kills a broker like {@code kill -9}. Its disk is kept. Waits until the others have taken over, if they can. */
   public Node kill(int nodeId) {
-    return on(nodeId, "kill");
+    return kill(nodeId, true);
+  }
+
+  /** Like {@link #kill(int)}. Pass false to continue before the other brokers have noticed. */
+  public Node kill(int nodeId, boolean wait) {
+    return on(nodeId, "kill", "wait", wait);
   }
 
   /** Shuts a broker down gracefully, so that others take over first. */
@@ -31,9 +36,14 @@ public final class SamsaCluster extends SamsaBroker {
     return on(nodeId, "restart");
   }
 
-  /** Cuts a broker off from the other brokers. Clients can still reach it. */
+  /** Cuts a broker off from the other brokers. Clients can still reach it. Waits like {@link #kill(int)}. */
   public Node isolate(int nodeId) {
-    return on(nodeId, "isolate");
+    return isolate(nodeId, true);
+  }
+
+  /** Like {@link #isolate(int)}. Pass false to continue before the other brokers have noticed. */
+  public Node isolate(int nodeId, boolean wait) {
+    return on(nodeId, "isolate", "wait", wait);
   }
 
   /** Cuts a broker off from the other brokers and from clients. */
@@ -41,7 +51,7 @@ public final class SamsaCluster extends SamsaBroker {
     return on(nodeId, "isolate", "fromClients", true);
   }
 
-  /** Reconnects an isolated broker. */
+  /** Reconnects an isolated broker, and waits until its replicas are in sync. */
   public Node heal(int nodeId) {
     return on(nodeId, "heal");
   }
