@@ -68,6 +68,8 @@ interface Members {
   readonly groupId: string;
   isShareGroup: boolean;
   isKafkajs: boolean;
+  /** How long kafkajs sleeps for a broker that leads none of its partitions. It cannot rejoin meanwhile. */
+  sleepMs: number;
   /** Whether a streams group member has yet to learn the new topic IDs. Unlike other assignments, its own has none. */
   hasOldTopicIds: boolean;
   /** A share group's subscription. Other members fetch the committed offsets of these topics for each assignment. */
@@ -208,7 +210,11 @@ export class ConnectedConsumers {
       const { minBytes, maxWaitMs } = observed.request;
       connection.parked = broker.parked;
       connection.longFetchEndsAtMs = minBytes > 1 ? connection.fetchedAtMs + maxWaitMs : undefined;
-      if (context.apiVersion <= KAFKAJS_FETCH_VERSION) this.#interrupt(connection, broker, maxWaitMs);
+      const isOnlyBroker = broker.image().brokers.size === 1;
+      for (const members of isOnlyBroker ? [] : this.#groupsOf(context.clientId)) {
+        if (members.isKafkajs) members.sleepMs = maxWaitMs;
+      }
+      if (context.apiVersion <= KAFKAJS_FETCH_VERSION) this.#interrupt(connection, isOnlyBroker);
       this.#rewind(connection);
     } else if (observed.is(OFFSET_FETCH)) this.#onOffsetFetch(context.clientId, observed.summary());
     else if (observed.is(SHARE_FETCH)) return this.#onShareFetch(context.clientId, observed.request);
@@ -251,7 +257,9 @@ export class ConnectedConsumers {
       parked?.expire('Fetch');
       if (longFetchEndsAtMs === undefined || longFetchEndsAtMs + FETCH_TIMEOUT_MS <= nowMs) continue;
       connection.fetchedAtMs = nowMs;
-      this.#postpone(clientId, nowMs + REACTION_TIMEOUT_MS);
+      for (const { dueAtMs } of this.#groupsOf(clientId)) {
+        for (const [memberId, atMs] of dueAtMs) dueAtMs.set(memberId, Math.max(atMs, nowMs + REACTION_TIMEOUT_MS));
+      }
     }
   }
 
@@ -260,27 +268,18 @@ export class ConnectedConsumers {
    * broker, and drops its positions at each join, so it must join once, while no other loop is running.
    *
    * After NOT_LEADER_OR_FOLLOWER, the loop joins by itself, and other clients just retry. After REBALANCE_IN_PROGRESS,
-   * kafkajs first stops all loops. That is slower, because a loop without partitions sleeps for `maxWaitMs`.
+   * which only kafkajs accepts from a fetch, it first stops all loops.
    */
-  #interrupt(connection: Connection, broker: BrokerContext, maxWaitMs: number): void {
+  #interrupt(connection: Connection, isOnlyBroker: boolean): void {
     const reset = this.#reset;
     if (reset === undefined || reset.interrupted.has(connection)) return;
     const groups = this.#groupsOf(connection.clientId);
     if (!groups.some(({ dueAtMs }) => dueAtMs.size > 0)) return;
     reset.interrupted.add(connection);
 
-    const topics = groups.flatMap((members) => [...members.topics]);
-    if (hasOneLeader(broker, topics)) throw new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the broker is being reset');
-    if (!groups.every(({ isKafkajs }) => isKafkajs)) return;
-    this.#postpone(connection.clientId, this.#clock.monotonic() + maxWaitMs + REACTION_TIMEOUT_MS);
-    throw new KafkaError('REBALANCE_IN_PROGRESS', 'the broker is being reset');
-  }
-
-  /** Gives a client's members at least until `untilMs` for their next requests. */
-  #postpone(clientId: string, untilMs: number): void {
-    for (const { dueAtMs } of this.#groupsOf(clientId)) {
-      for (const [memberId, atMs] of dueAtMs) dueAtMs.set(memberId, Math.max(atMs, untilMs));
-    }
+    const message = 'the broker is being reset';
+    if (isOnlyBroker) throw new KafkaError('NOT_LEADER_OR_FOLLOWER', message);
+    if (groups.every(({ isKafkajs }) => isKafkajs)) throw new KafkaError('REBALANCE_IN_PROGRESS', message);
   }
 
   /** A topic that is being restored accepts a fetch at any offset, so a consumer without a group would keep its own. */
@@ -343,9 +342,10 @@ export class ConnectedConsumers {
 
   #evictionDeadlineMs({ startedAtMs }: RunningReset): number {
     const ofGroups = this.#connectedGroups().flatMap(
-      ({ clientId, dueAtMs, evicted, joining, processing, evictedAtMs }) => {
+      ({ clientId, dueAtMs, evicted, joining, processing, evictedAtMs, sleepMs }) => {
         const reactionMs = STREAMS_CLIENT_ID.test(clientId) ? STREAMS_REACTION_TIMEOUT_MS : REACTION_TIMEOUT_MS;
-        return [...dueAtMs.values(), joining < evicted || processing.size > 0 ? evictedAtMs + reactionMs : 0];
+        const reactsAtMs = joining < evicted || processing.size > 0 ? [evictedAtMs + reactionMs] : [];
+        return [...dueAtMs.values(), ...reactsAtMs].map((atMs) => atMs + sleepMs);
       },
     );
     // Wait for another fetch, because the broker may not have noticed yet that a consumer has just closed.
@@ -392,6 +392,7 @@ export class ConnectedConsumers {
       groupId,
       isShareGroup: false,
       isKafkajs: false,
+      sleepMs: 0,
       hasOldTopicIds: false,
       topics: new Set(),
       processing: new Set(),
@@ -539,13 +540,6 @@ function stepOf(memberEpoch: number): MemberRequest['step'] {
 
 export function isKafkajsJoin({ protocols }: { readonly protocols: readonly { readonly name: string }[] }): boolean {
   return protocols.some(({ name }) => KAFKAJS_ASSIGNORS.includes(name));
-}
-
-function hasOneLeader(broker: BrokerContext, topics: readonly string[]): boolean {
-  const partitions = topics.flatMap((topic) => [
-    ...(broker.image().topicsByName.get(topic)?.partitions.values() ?? []),
-  ]);
-  return new Set(partitions.map(({ leader }) => leader)).size <= 1;
 }
 
 export function isReplication(observed: InterceptedRequest['observed']): boolean {

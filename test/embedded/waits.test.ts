@@ -24,9 +24,9 @@ async function connected(broker: EmbeddedBroker): Promise<RawClient> {
 }
 
 /** Starts a kafkajs consumer, and returns the list to which it adds each value. */
-async function consuming(broker: EmbeddedBroker | EmbeddedCluster, received: string[] = []) {
+async function consuming(broker: EmbeddedBroker | EmbeddedCluster, received: string[] = [], config = {}) {
   const kafka = new kafkajs.Kafka({ brokers: broker.addresses, logLevel: kafkajs.logLevel.NOTHING });
-  const consumer = kafka.consumer({ groupId });
+  const consumer = kafka.consumer({ groupId, ...config });
   await consumer.subscribe({ topic: 'orders', fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => void received.push(String(message.value)) });
   return { received, [Symbol.asyncDispose]: () => consumer.disconnect() };
@@ -55,16 +55,17 @@ test.each([
 });
 
 test.each([
-  { members: 1, partitions: 1 },
+  // kafkajs sleeps this long for each broker that leads none of its partitions.
+  { members: 1, partitions: 1, config: { maxWaitTimeInMs: 200 } },
   { members: 1, partitions: 3 },
   { members: 2, partitions: 6 },
 ])(
   'after each reset of a cluster, $members kafkajs members handle each record of $partitions partitions once',
-  async ({ members, partitions }) => {
+  async ({ members, partitions, config }) => {
     await using cluster = await launchCluster({ topics: { orders: partitions } });
     await using applications = new AsyncDisposableStack();
     const received: string[] = [];
-    for (let started = 0; started < members; started++) applications.use(await consuming(cluster, received));
+    for (let started = 0; started < members; started++) applications.use(await consuming(cluster, received, config));
     const describe = ({ client }: ClusterBroker) => client.request(DESCRIBE_GROUPS, 5, { groups: [groupId] });
 
     for (const test of ['a', 'b', 'c']) {
