@@ -23,8 +23,8 @@ export interface Statements {
   readonly alerting: readonly string[];
 }
 
-const RULES = parse(readFileSync(new URL('../../../deploy/chart/alerts.yaml', import.meta.url), 'utf8')).groups[0]
-  .rules;
+// Relative to the repository's root, where all tests run. The simulations' bundle has another `import.meta.url`.
+const RULES = parse(readFileSync('deploy/chart/alerts.yaml', 'utf8')).groups[0].rules;
 const { expr } = RULES.find(({ alert }: { alert: string }) => alert === 'SamsaConsumerBehind');
 const [, AGE_METRIC, seconds, USE_METRIC] = /\((\w+)\{.*?\}\) > (\d+).*max_over_time\((\w+)/s.exec(expr)!;
 export const ALERT_AGE_MS = 1000 * Number(seconds);
