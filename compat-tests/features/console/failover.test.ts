@@ -47,6 +47,7 @@ test('Live, an export and Empty have each record once while leaders change', asy
     Promise.all([page.waitForEvent('download', { timeout: HANG_MS }), page.getByText('JSON lines').click()]);
 
   const work = async (live: Page) => {
+    live.context().setDefaultTimeout(HANG_MS);
     const search = await live.context().newPage();
     const list = await live.context().newPage();
     await search.goto(`${topic}?live=true&search=event`);
@@ -85,15 +86,13 @@ test('Live, an export and Empty have each record once while leaders change', asy
     await shows([live, search]);
 
     // The leaders change between the plan and its confirmation, and records arrive meanwhile.
-    const other = await live.context().newPage();
-    await other.goto(topic);
-    await other.getByRole('button', { name: 'Empty', exact: true }).click();
-    await other.getByText('(68 offsets) cannot be restored').waitFor();
+    await live.getByRole('button', { name: 'Empty', exact: true }).click();
+    await live.getByText('(68 offsets) cannot be restored').waitFor();
     await cluster.node(3).stop();
     written = [];
     await write(4, 4);
-    await other.getByRole('button', { name: 'Delete all records' }).click();
-    await other.getByText('Emptied events').waitFor({ timeout: HANG_MS });
+    await live.getByRole('button', { name: 'Delete all records' }).click();
+    await live.getByText('Emptied events').waitFor({ timeout: HANG_MS });
     await list.getByRole('button', { name: 'Send again' }).waitFor({ state: 'detached' });
     await list
       .getByRole('cell', { name: /^event-/ })
