@@ -1,10 +1,12 @@
-import { EARLIEST_TIMESTAMP } from '../../protocol/constants.ts';
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import type { AwaitedTopic } from '../broker/diagnostics/collectors/lookups.ts';
 import type { Cluster } from '../client/cluster.ts';
 import type { Position } from '../client/consume/fetch.ts';
+import { listOffsets } from '../client/consume/offsets.ts';
 import { scan } from '../client/consume/scan.ts';
 import { requestError } from '../client/errors.ts';
-import { findGroup, type Group } from '../client/groups/groups.ts';
+import { findGroup, type Group, type Lag } from '../client/groups/groups.ts';
 import { progressOf } from '../client/groups/progress.ts';
 import { checkDrained } from '../client/share/job-counts.ts';
 import type { Clock } from '../common/platform/clock.ts';
@@ -18,7 +20,12 @@ const SETTLED = ['Stable', 'Empty'];
  * Throws if a partition that the group reads has messages that it has not committed. That includes the messages that it
  * has skipped by starting at the latest offset, which a test would otherwise take for handled.
  */
-export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId: string): Promise<void> {
+export async function checkCaughtUp(
+  client: EmbeddedLink,
+  clock: Clock,
+  groupId: string,
+  awaited: readonly AwaitedTopic[] = [],
+): Promise<void> {
   const cluster = client.cluster.createChild({ clock });
   try {
     const group = await findGroup(cluster, groupId);
@@ -32,8 +39,8 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
     if (partitions.length === 0) {
       throw codedError('GROUP_NOT_CAUGHT_UP', `group ${groupId} has no partitions and has committed nothing`);
     }
-    await checkKnown(cluster, group, partitions);
-    for (const { topic, partition, offset, end } of partitions) {
+    const unknown = await partitionsUnknownTo(cluster, group, partitions, awaited);
+    for (const { topic, partition, offset, end } of [...partitions, ...unknown]) {
       const reason = `group ${groupId} has not read all of ${partitionName({ topic, partition })}`;
       if (end === null) throw codedError('GROUP_NOT_CAUGHT_UP', `${partitionName({ topic, partition })} has no leader`);
       const position = offset ?? (await client.listOffset(topic, partition, EARLIEST_TIMESTAMP));
@@ -48,19 +55,29 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
   }
 }
 
-/** The group's coordinator may learn of a new topic or partition later than the broker that has accepted a message. */
-async function checkKnown(
+/**
+ * The subscribed partitions that the coordinator does not count yet. It may learn of a new one later than the broker
+ * that has accepted a message, and learns of an awaited topic only when the consumer has found it.
+ */
+async function partitionsUnknownTo(
   cluster: Cluster,
-  { groupId, members }: Group,
+  { members }: Group,
   read: readonly TopicPartition[],
-): Promise<void> {
+  awaited: readonly AwaitedTopic[],
+): Promise<Pick<Lag, 'topic' | 'partition' | 'offset' | 'end'>[]> {
+  const wanted = awaited.filter(({ clientId, alongside }) =>
+    members.some((member) => member.clientId === clientId && alongside.every((topic) => member.topics.includes(topic))),
+  );
+  const subscribed = new Set([...members.flatMap(({ topics }) => topics), ...wanted.map(({ topic }) => topic)]);
   const known = new Set(read.map(partitionName));
-  const subscribed = new Set(members.flatMap(({ topics }) => topics));
-  for (const { name, partitions } of (await cluster.metadata([...subscribed])).topics) {
-    const names = partitions.map(({ partitionIndex: partition }) => partitionName({ topic: name ?? '', partition }));
-    if (names.every((each) => known.has(each))) continue;
-    throw codedError('GROUP_NOT_CAUGHT_UP', `group ${groupId} has not found all partitions of ${name} yet`);
-  }
+  const unknown = (await cluster.metadata([...subscribed])).topics
+    .flatMap(({ name, partitions }) =>
+      partitions.map((each) => ({ topic: name ?? '', partition: each.partitionIndex })),
+    )
+    .filter((each) => !known.has(partitionName(each)));
+
+  const ends = await listOffsets(cluster, unknown, LATEST_TIMESTAMP);
+  return unknown.map((each) => ({ ...each, offset: null, end: ends.get(partitionName(each)) ?? null }));
 }
 
 /**

@@ -571,7 +571,8 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   waitForConsumerGroup(groupId: string, options?: number | WaitOptions): Promise<CommittedOffset[]> {
     const check = async (): Promise<CommittedOffset[]> => {
       const { checkCaughtUp } = await import('./caught-up.ts');
-      await checkCaughtUp(this.#openLink(), this.#parts.wallClock, groupId);
+      const awaited = this.#healthyBrokers().flatMap(({ diagnostics }) => diagnostics.awaitedTopics());
+      await checkCaughtUp(this.#openLink(), this.#parts.wallClock, groupId, awaited);
       return this.committedOffsets(groupId);
     };
     return this.#parts.timerHint.during(() => this.waitFor(check, options), groupId);

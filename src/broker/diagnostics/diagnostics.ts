@@ -31,6 +31,7 @@ import type { ClientSession } from '../handlers/request-context.ts';
 import { type Link, senderOf } from './collectors/clients.ts';
 import { Collectors, type Sources } from './collectors/collectors.ts';
 import { CreatedTopics } from './collectors/created-topics.ts';
+import type { AwaitedTopic } from './collectors/lookups.ts';
 import { isRoutine } from './collectors/writes.ts';
 import { DeadMembers } from './dead-members.ts';
 import { detect } from './detectors/detect.ts';
@@ -284,6 +285,10 @@ export class Diagnostics implements RequestObserver {
     const { findings = [], atMs = Number.NEGATIVE_INFINITY } = this.#latest ?? {};
     if (this.#ports.clock.monotonic() - atMs >= METRICS_AGE_MS) void this.#refresh();
     return findings;
+  }
+
+  awaitedTopics(): AwaitedTopic[] {
+    return this.#collectors.lookups.awaitedTopics();
   }
 
   clients(): ConnectedClient[] {

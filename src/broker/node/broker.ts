@@ -39,7 +39,7 @@ export class Broker extends RunningNode {
   readonly replicas: ReplicaManager;
   readonly diagnostics: Pick<
     Diagnostics,
-    'findings' | 'suspicions' | 'clients' | 'fetchers' | 'schemaLookedUp' | 'reset'
+    'findings' | 'suspicions' | 'awaitedTopics' | 'clients' | 'fetchers' | 'schemaLookedUp' | 'reset'
   >;
   readonly idempotencyTopic: IdempotencyTopic;
   readonly limits: Limits;

@@ -33,6 +33,14 @@ interface Attempt {
   requests: number;
 }
 
+/** librdkafka leaves a missing topic out of the subscription that it sends, so only its lookups show that it wants it. */
+export interface AwaitedTopic {
+  readonly clientId: string;
+  readonly topic: string;
+  /** Some existing topics of the same subscription. */
+  readonly alongside: readonly string[];
+}
+
 /** Follows what clients look up before they produce or consume: topics that do not exist, and broker addresses. */
 export class LookupCollector {
   /** Each client's attempt to bootstrap. Null once the client has reached an advertised address. */
@@ -40,6 +48,7 @@ export class LookupCollector {
   readonly #missing = recent<string, Omit<MissingTopic, 'client' | 'consumes'> & { readonly asker: Client }>(
     MAX_MISSING,
   );
+  readonly #awaited = recent<string, AwaitedTopic & { readonly asker: Client; readonly atMs: number }>(MAX_MISSING);
 
   /** Returns the first error of a topic. */
   metadata(
@@ -52,7 +61,19 @@ export class LookupCollector {
     for (const { name: topic, errorCode } of failed.slice(0, MAX_MISSING_PER_REQUEST)) {
       // Samsa's commands look up topics that need not exist, and report it themselves if one must.
       if (client.sender.family === 'samsa') break;
-      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && topic) this.#recordMissing(topic, link, nowMs);
+      if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || !topic) continue;
+      this.#recordMissing(topic, link, nowMs);
+
+      // Its producers allow topics to be created, and its consumers look up their whole subscription at once.
+      if (client.sender.family !== 'librdkafka' || request.allowAutoTopicCreation) continue;
+      const existing = (response?.topics ?? []).flatMap((each) => (each.errorCode ? [] : (each.name ?? [])));
+      if (existing.length === 0 || topic.length > MAX_NAME_CHARS) continue;
+      const awaited = {
+        clientId: client.sender.clientId,
+        topic,
+        alongside: existing.slice(0, MAX_MISSING_PER_REQUEST),
+      };
+      this.#awaited.set(`${topic} ${client.key}`, { ...awaited, asker: client, atMs: nowMs });
     }
 
     const attempt = this.#attemptOf(client);
@@ -142,7 +163,13 @@ export class LookupCollector {
       }));
   }
 
+  /** Those of the clients that have stayed connected since. The topics may exist by now. */
+  awaitedTopics(): AwaitedTopic[] {
+    return [...this.#awaited.values()].filter(({ asker, atMs }) => asker.links.size > 0 && atMs >= asker.connectedMs);
+  }
+
   reset(): void {
+    this.#awaited.clear();
     this.#attempts = new WeakMap();
     this.#missing.clear();
   }
