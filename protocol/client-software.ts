@@ -35,10 +35,17 @@ export function familyOf({ softwareName, softwareVersion }: ClientSoftware): Lib
  * has read, but does not validate it when OffsetFetch returns it (ADR 0345). Java and franz-go do. Other clients send
  * epochs that prove nothing: sarama sends 0, or repeats the one that it once fetched.
  */
-export function reliesOnBrokerValidation(software: ClientSoftware, leaderEpoch: number): boolean {
+export function reliesOnBrokerValidation(
+  software: ClientSoftware,
+  leaderEpoch: number,
+  isTransactional = false,
+): boolean {
   if (familyOf(software) === 'librdkafka') return leaderEpoch >= 0;
-  // An application that builds its own commit with these libraries must name an epoch, and may write 0.
-  return /^(kafka-python|platformatic-kafka)/.test(software.softwareName) && leaderEpoch > 0;
+  // An application that builds its own commit with the next two libraries must name an epoch, and may write 0.
+  if (leaderEpoch <= 0) return false;
+  // In a transaction, this library sends the epoch in its producer's cached metadata, which may be older than the records.
+  if (software.softwareName.startsWith('platformatic-kafka')) return !isTransactional;
+  return software.softwareName.startsWith('kafka-python');
 }
 
 /** Identifies a library that has sent no name. */

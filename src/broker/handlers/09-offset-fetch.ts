@@ -1,6 +1,7 @@
 /** OffsetFetch for one or several groups (KIP-709). Hides topics that the client may not describe. */
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
+import { reliesOnBrokerValidation } from '../../../protocol/client-software.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { OFFSET_FETCH, type offsetFetchRequest } from '../../../protocol/schema/09-offset-fetch.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
@@ -8,6 +9,7 @@ import { groupByTopic, type TopicIdPartition } from '../../../protocol/topic-par
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { FetchedOffset, GroupReader } from '../coordinator/group/requests.ts';
+import { findPartition } from '../metadata/image/image.ts';
 import { mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
@@ -78,6 +80,7 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
   const { topicsByName, topicsById } = broker.image();
   const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
   const mayDescribe = (topic: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic);
+  const shown = (found: FetchedOffset): FetchedOffset => withoutLostEpoch(found, context, broker);
   if (wanted === null) {
     const stored = await fetchOffsets(group, null, requireStable, broker);
     // Only tools ask for all offsets, and an operator needs them while a partition has no leader to check with.
@@ -86,7 +89,7 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
       throw failure;
     });
     return (
-      groupByTopic(offsets.map((found) => [found.topic, responseFor(found.partition, found)]))
+      groupByTopic(offsets.map((found) => [found.topic, responseFor(found.partition, shown(found))]))
         .map(([name, partitions]) => ({ name, topicId: topicsByName.get(name)?.id ?? ZERO_UUID, partitions }))
         // Version 10 and later identify topics by ID, so topics without an ID are omitted.
         .filter(({ name, topicId }) => mayDescribe(name) && !(byId && topicId === ZERO_UUID))
@@ -105,7 +108,7 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
       partitionIndexes.map((partition) => ({ topic, topicId, partition })),
     );
   const stored = await fetchOffsets(group, partitions, requireStable, broker);
-  const offsets = (await broker.groups.checkOffsets(groupId, stored)).values();
+  const offsets = (await broker.groups.checkOffsets(groupId, stored)).map(shown).values();
   // A renewal is like a commit of the same offsets, so it takes the same permissions.
   if (group.renewsOffsets && mayDoToGroup(broker, context, AclOperation.READ, groupId)) {
     const topics = [...new Set(partitions.map(({ topic }) => topic))];
@@ -149,6 +152,16 @@ async function fetchOffsets(
     if (error === 'COORDINATOR_NOT_AVAILABLE') throw new KafkaError('NOT_COORDINATOR', message);
     throw failure;
   }
+}
+
+/**
+ * An application may change the offset of what it has fetched, and commit that. If its epochs are validated, one from
+ * before a loss would then lower each of its commits (ADR 0345).
+ */
+function withoutLostEpoch(found: FetchedOffset, { session }: RequestContext, broker: BrokerContext): FetchedOffset {
+  const lossEpoch = findPartition(broker.image(), found)?.lossEpoch ?? -1;
+  const isHidden = found.leaderEpoch < lossEpoch && reliesOnBrokerValidation(session, found.leaderEpoch);
+  return isHidden ? { ...found, leaderEpoch: -1 } : found;
 }
 
 function responseFor(partitionIndex: number, found?: FetchedOffset) {

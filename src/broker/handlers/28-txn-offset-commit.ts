@@ -48,7 +48,7 @@ export const txnOffsetCommit = handler({
         addsPartition,
       });
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
-    const topics = await respondToCommits(request.topics, byId, context, broker, commit, errorFor);
+    const topics = await respondToCommits(request.topics, byId, context, broker, commit, errorFor, true);
     return { topics };
   },
 

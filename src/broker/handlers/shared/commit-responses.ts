@@ -23,6 +23,7 @@ export function respondToCommits(
   broker: BrokerContext,
   commit: (offsets: CommitRequest['offsets']) => Promise<readonly ErrorName[]>,
   errorFor: (apiVersion: number, error: ErrorName) => ErrorName,
+  isTransactional = false,
 ) {
   return respondForPartitions(topics, byId, context, broker, async (known) => {
     if (known.length === 0) return [];
@@ -34,7 +35,7 @@ export function respondToCommits(
           partition: requested.partitionIndex,
           offset: requested.committedOffset,
           leaderEpoch: requested.committedLeaderEpoch,
-          validatesEpoch: reliesOnBrokerValidation(context.session, requested.committedLeaderEpoch),
+          validatesEpoch: reliesOnBrokerValidation(context.session, requested.committedLeaderEpoch, isTransactional),
           metadata: requested.committedMetadata ?? '',
         })),
       );

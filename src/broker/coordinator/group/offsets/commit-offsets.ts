@@ -57,8 +57,9 @@ function decide(
     // Like Kafka, count UTF-16 code units rather than bytes.
     if (metadata.length > state.config.offsetMetadataMaxBytes) return 'OFFSET_METADATA_TOO_LARGE';
     check?.(topic, topicId, partition);
-    const currentEpoch = findPartition(state.image(), commit)?.leaderEpoch ?? -1;
-    const seenEpoch = commit.validatesEpoch ? Math.min(leaderEpoch, currentEpoch) : currentEpoch;
+    const { leaderEpoch: currentEpoch = -1, lossEpoch = -1 } = findPartition(state.image(), commit) ?? {};
+    // The client's epoch may be far older than its offset, so it counts only if the commit may have missed a loss.
+    const seenEpoch = commit.validatesEpoch && leaderEpoch < lossEpoch ? leaderEpoch : currentEpoch;
     const record: OffsetCommitRecord = {
       kind: 'offsetCommit',
       key: { group: groupId, topic, partition },
