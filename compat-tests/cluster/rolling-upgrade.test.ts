@@ -82,8 +82,9 @@ describe.each(options.from === undefined ? EARLIER_BUILDS : [options.from])('fro
   step('all nodes lose power', async () => {
     await Promise.all(cluster.nodes.map((node) => node.losePower()));
     // By default, a node writes a snapshot every hour.
-    for (const id of [2, 3])
+    for (const id of [2, 3]) {
       appendFileSync(cluster.node(id).properties, 'metadata.log.max.snapshot.interval.ms=2000\n');
+    }
     await Promise.all(cluster.nodes.map((node) => node.start()));
     await untilHealthy();
   });

@@ -81,8 +81,9 @@ export class Copiers {
     });
     assert.deepEqual(copy, wanted, `the copy of ${name}`);
 
-    for (const command of [`init open ${name}`, 'begin open', `send open ${name} unfinished 2`])
+    for (const command of [`init open ${name}`, 'begin open', `send open ${name} unfinished 2`]) {
       await client.ask(command);
+    }
   }
 
   /** The instance of the last round counts the first lines, and a new one without local state counts the others. */

@@ -1,6 +1,6 @@
 import type { Store } from '../../common/storage/store.ts';
+import type { Warn } from '../copy/refusals.ts';
 import { type Archive, type Backup, BackupError, DamagedObject, damage, segmentsOf } from './archive.ts';
-import type { Warn } from './cluster-state.ts';
 
 /** Rejects unless the location is empty or has only backups of this cluster. */
 export async function openArchive(archive: Archive, clusterId: string, warn: Warn) {

@@ -10,13 +10,13 @@ import { someOf } from '../../common/text/wording.ts';
 import type { CopySummary } from '../copy/copy-summary.ts';
 import { incompleteQueues, topicsOfQueue } from '../copy/group-configs.ts';
 import { hiddenDataTopics } from '../copy/hidden-topics.ts';
+import { unlessRefused, type Warn } from '../copy/refusals.ts';
 import { forbiddenTopics, readTopics, topicMatcher, userTopicNames } from '../copy/topics.ts';
 import { valueOnAnyBroker } from '../excluded-brokers.ts';
 import { mayReadScheduler } from '../mirror/delayed-messages.ts';
 import { noMatch } from '../topic-patterns.ts';
 import { type Backup, BackupError, backupTimeMs, type ClusterState } from './archive.ts';
 import { type BackupOptions, currentTopicIds, type Pass, type Topic, WITHOUT_HISTORY } from './backup-pass.ts';
-import { unlessRefused, type Warn } from './cluster-state.ts';
 
 const GRANT_ADVICE = 'Grant this user the Read and DescribeConfigs permissions on the topics';
 const VISIBLE_ONLY = "--topics '*'";

@@ -11,6 +11,7 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from '../../common/config/system-topics.ts';
 import { areOfQueue } from '../copy/group-configs.ts';
+import type { Warn } from '../copy/refusals.ts';
 import { delayedMessageCount } from '../mirror/delayed-messages.ts';
 import { backupTimeMs, type ClusterState } from './archive.ts';
 import {
@@ -25,7 +26,7 @@ import {
 } from './backup-pass.ts';
 import { newQueueTopics, reportUnselected } from './backup-selection.ts';
 import { awaitCommitMarkers } from './cluster-log.ts';
-import { readClusterState, type Warn } from './cluster-state.ts';
+import { readClusterState } from './cluster-state.ts';
 import { emptyLog } from './copy-log.ts';
 
 const MAX_CLOCK_SKEW_MS = 60_000;

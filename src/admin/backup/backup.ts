@@ -6,6 +6,7 @@ import type { Store } from '../../common/storage/store.ts';
 import { count, someOf } from '../../common/text/wording.ts';
 import { type CopyOutcome, CopySummary, deletedBefore } from '../copy/copy-summary.ts';
 import { topicsWithJobs } from '../copy/group-configs.ts';
+import { unlessRefused } from '../copy/refusals.ts';
 import { recordBackup } from '../health/last-backup.ts';
 import { SCHEDULER_PERMISSIONS } from '../mirror/delayed-messages.ts';
 import {
@@ -35,7 +36,6 @@ import {
 import { resumeFromArchive } from './backup-resume.ts';
 import { selectAndCheckTopics } from './backup-selection.ts';
 import { takeSnapshot } from './backup-snapshot.ts';
-import { unlessRefused } from './cluster-state.ts';
 
 export interface BackupResult extends CopyOutcome {
   /** The ID of the new backup, or null for a dry run. */

@@ -1,24 +1,16 @@
 /** Backs up and restores the cluster state other than records. A restore only adds what is missing. */
 import { type Acl, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
-import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
-import { listGroups } from '../../client/groups/groups.ts';
+import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/resources/configs.ts';
-import { declaredQueues } from '../../client/share/queue-settings.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
-import { someOf } from '../../common/text/wording.ts';
 import { aclFinder, aclKey, isPattern, readAcls } from '../copy/acls.ts';
 import { configsOfGroup } from '../copy/group-configs.ts';
-import { readGroupOffsets } from '../copy/group-offsets.ts';
+import { readGroups } from '../copy/groups.ts';
+import { optionalReader, unlessRefused, type Warn } from '../copy/refusals.ts';
 import { alterQuotas, describeQuotas, type Quota } from '../quotas.ts';
 import { describeUsers } from '../users.ts';
 import type { ClusterState } from './archive.ts';
-
-export type Warn = (warning: string) => void;
-
-/** Group offsets and configs may take half of the size limit for a backup's metadata. */
-const MAX_GROUPS_BYTES = 128 * 1024 ** 2;
 
 export async function readClusterState(
   cluster: Cluster,
@@ -32,66 +24,6 @@ export async function readClusterState(
     quotas: (await optional('quotas', () => describeQuotas(cluster))) ?? [],
     users: (await optional('user names', () => describeUsers(cluster)))?.map(({ name }) => name) ?? [],
   };
-}
-
-function optionalReader(cluster: Cluster, warn: Warn) {
-  return <T>(what: string, read: () => Promise<T>) => unlessRefused(cluster, `${what} are not backed up`, warn, read);
-}
-
-/** Returns the offsets in these topics, and the configs of all groups. */
-export async function readGroups(cluster: Cluster, topics: ReadonlySet<string>, warn: Warn): Promise<Groups> {
-  const optional = optionalReader(cluster, warn);
-  // Skip classic groups. They have no configs, and clusters that support only classic groups reject requests for group
-  // configs.
-  const groups = await listGroups(cluster);
-  const configurable = groups.filter(({ type }) => type !== 'classic').map(({ groupId }) => groupId);
-  const declared = await optional('queues without a worker', () => declaredQueues(cluster, groups, topics));
-  const groupConfigs = [];
-  for (const group of [...configurable, ...(declared ?? [])]) {
-    const configs = await optional(`the configs of group ${group}`, () => configsOfGroup(cluster, group));
-    if (configs !== undefined && Object.keys(configs).length > 0) groupConfigs.push({ group, configs });
-  }
-  return groupsThatFit(
-    { offsets: await readGroupOffsets(cluster, topics, warn), groupConfigs },
-    MAX_GROUPS_BYTES,
-    warn,
-  );
-}
-
-type Groups = Pick<ClusterState, 'offsets' | 'groupConfigs'>;
-
-/** Leaves out the largest groups beyond `maxBytes` of JSON, because any consumer could otherwise make backups fail. */
-export function groupsThatFit({ offsets, groupConfigs }: Groups, maxBytes: number, warn: Warn): Groups {
-  const sizes = new Map<string, number>();
-  for (const each of [...offsets, ...groupConfigs]) {
-    sizes.set(each.group, (sizes.get(each.group) ?? 0) + Buffer.byteLength(JSON.stringify(each)));
-  }
-  const leftOut = new Set<string>();
-  let totalBytes = 0;
-  for (const [group, bytes] of [...sizes].sort(([, a], [, b]) => a - b)) {
-    totalBytes += bytes;
-    if (totalBytes > maxBytes) leftOut.add(group);
-  }
-  if (leftOut.size > 0) {
-    const names = someOf([...leftOut].reverse().map((group) => group.slice(0, 100)));
-    warn(
-      `the offsets and configs of the largest groups are not backed up, because all take over ${maxBytes} bytes: ${names}`,
-    );
-  }
-  const fits = ({ group }: { group: string }): boolean => !leftOut.has(group);
-  return { offsets: offsets.filter(fits), groupConfigs: groupConfigs.filter(fits) };
-}
-
-/**
- * Runs `work`, retrying transient failures. If the cluster refuses the request, reports a warning and returns
- * undefined.
- */
-export function unlessRefused<T>(cluster: Cluster, effect: string, warn: Warn, work: () => Promise<T>) {
-  return cluster.retrying(work).catch((failure: unknown) => {
-    if (!(failure instanceof KafkaError) || isTransientFailure(failure)) throw failure;
-    warn(`${effect}: ${failure.message}`);
-    return undefined;
-  });
 }
 
 export async function addGroupConfigs(

@@ -22,6 +22,7 @@ import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { count } from '../../common/text/wording.ts';
 import { aclKey, confinerTo, isPattern } from '../copy/acls.ts';
 import { deletedBefore } from '../copy/copy-summary.ts';
+import type { Warn } from '../copy/refusals.ts';
 import { RegistrySnapshot } from '../copy/registry-snapshot.ts';
 import { topicMatcher } from '../copy/topics.ts';
 import {
@@ -37,7 +38,6 @@ import {
   damage,
   segmentKey,
 } from './archive.ts';
-import type { Warn } from './cluster-state.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import type { Advance } from './transfer.ts';
 

@@ -23,7 +23,7 @@ import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { GroupConfigs } from '../copy/group-configs.ts';
 import type { GroupOffset } from '../copy/group-offsets.ts';
 import type { PendingMessage } from '../copy/pending-messages.ts';
-import type { Warn } from './cluster-state.ts';
+import type { Warn } from '../copy/refusals.ts';
 import type { PartitionScan } from './partition-scan.ts';
 import { restoredRecords } from './restored-records.ts';
 

@@ -16,12 +16,12 @@ import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-descri
 import * as aclRequests from '../../../src/admin/acls.ts';
 import { Archive } from '../../../src/admin/backup/archive.ts';
 import * as clusterState from '../../../src/admin/backup/cluster-state.ts';
-import { groupsThatFit } from '../../../src/admin/backup/cluster-state.ts';
 import { prune, verify } from '../../../src/admin/backup/maintenance.ts';
 import { tierSource } from '../../../src/admin/backup/tier-source.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { configsOfGroup, topicsOfLocalQueues } from '../../../src/admin/copy/group-configs.ts';
 import { clampedTo, readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
+import { groupsThatFit } from '../../../src/admin/copy/groups.ts';
 import { findPending } from '../../../src/admin/copy/pending-messages.ts';
 import { MetadataSync } from '../../../src/admin/mirror/metadata-sync.ts';
 import { createMirrorTopic, promoteTopics } from '../../../src/admin/mirror/mirror-topics.ts';
