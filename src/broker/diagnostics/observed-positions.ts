@@ -1,8 +1,10 @@
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { ObservedPosition, PositionQuery } from '../lag/ports.ts';
 import type { Sources } from './collectors/collectors.ts';
+import { resumedAt, startOf } from './detectors/resumptions.ts';
+import { type FreshStarts, type PartitionView, RECENT_MS, type Run } from './evidence.ts';
 import type { LeaderQueries } from './leader-queries.ts';
-import { positionAfterLoss, positionAfterStart } from './resumptions.ts';
+import { isSameClient } from './libraries.ts';
 
 /** Asks the leaders where groups are reading partitions in which they have no usable offset. One result per query. */
 export async function observedPositions(
@@ -30,4 +32,37 @@ export async function observedPositions(
     const afterLoss = start && log && offset >= 0 ? positionAfterLoss(start.member, offset, log) : undefined;
     return afterLoss ?? (freshStarts && positionAfterStart(freshStarts, log, clock.monotonic()));
   });
+}
+
+/** The position of a group that has no committed offset, if it is known. */
+function positionAfterStart(
+  { runs, lowestCommit }: FreshStarts,
+  log: PartitionView | undefined,
+  nowMs: number,
+): ObservedPosition | undefined {
+  const run = runs.at(-1)!;
+  // With a commit, these runs are over, and the offset has been deleted since.
+  const start = lowestCommit === null ? runs.map((each) => startOf(each, log)).at(-1) : undefined;
+  if (start == null) return undefined;
+
+  // An application that stores its offsets elsewhere never commits, but keeps fetching.
+  const isReceiving = log?.reads.some(({ client, offset, fetchedMs, offers, closedMs }) => {
+    if (closedMs !== null || offset <= start.offset || !isSameClient(client, run.member.client)) return false;
+    const lastMs = offset >= log.lastStableOffset ? fetchedMs : (offers.at(-1)?.atMs ?? 0);
+    return nowMs - lastMs < RECENT_MS;
+  });
+  return { offset: start.offset, isStuck: isReceiving === false };
+}
+
+/** The position of a group whose member has been refused the records at `offset`, if it has resumed since. */
+function positionAfterLoss(member: Run['member'], offset: number, log: PartitionView): ObservedPosition | undefined {
+  const failed = log.reads.findLast(
+    ({ client, outOfRange }) =>
+      outOfRange !== null &&
+      outOfRange.offset >= offset &&
+      outOfRange.atMs >= member.joinedMs &&
+      isSameClient(client, member.client),
+  );
+  const resumed = failed && resumedAt(failed, log.reads);
+  return resumed === undefined ? undefined : { offset: resumed, isStuck: false };
 }

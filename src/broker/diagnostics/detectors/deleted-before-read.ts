@@ -3,8 +3,8 @@ import { suggest } from '../../../common/text/advice.ts';
 import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, GroupView, PartitionView } from '../evidence.ts';
 import { nameOf, type Sender, termsOf } from '../libraries.ts';
-import { resumedAt } from '../resumptions.ts';
 import { type Detection, type Detector, found, LOSS_MS, rewindTo, withMemberReads } from './detector.ts';
+import { resumedAt } from './resumptions.ts';
 
 /** Records were deleted before a consumer had read them. A stopped group may be obsolete, so that is a note. */
 export const deletedBeforeRead: Detector = (evidence) => [

@@ -3,7 +3,6 @@ import { suggest } from '../../../common/text/advice.ts';
 import { count, shellCommand } from '../../../common/text/wording.ts';
 import type { Evidence, FetchHistory, GroupPartition, GroupView } from '../evidence.ts';
 import { isSameClient, nameOf, type Sender, termsOf } from '../libraries.ts';
-import { startOf } from '../resumptions.ts';
 import {
   type Detection,
   type Detector,
@@ -14,6 +13,7 @@ import {
   SKEW_MS,
   withMemberReads,
 } from './detector.ts';
+import { startOf } from './resumptions.ts';
 
 /** A consumer has started at the end of a topic that had records, and has received nothing since, or has restarted there. */
 export const startsAtLatest: Detector = (evidence) => [

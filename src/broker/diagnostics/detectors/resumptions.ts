@@ -2,16 +2,8 @@
  * Where a group started a partition without a committed offset, or resumed it after its offset was deleted. Its client
  * decides that, so it is known only from the requests that the coordinator and the leader have seen. It is never guessed.
  */
-import type { ObservedPosition } from '../lag/ports.ts';
-import {
-  type FetchHistory,
-  type FreshStarts,
-  type OffsetReset,
-  type PartitionView,
-  RECENT_MS,
-  type Run,
-} from './evidence.ts';
-import { isSameClient } from './libraries.ts';
+import type { FetchHistory, OffsetReset, PartitionView, Run } from '../evidence.ts';
+import { isSameClient } from '../libraries.ts';
 
 /** A client resets its position within this time after it has learned that there is no committed offset. */
 const RESET_WITHIN_MS = 30_000;
@@ -54,41 +46,4 @@ export function resumedAt(failed: FetchHistory, reads: readonly FetchHistory[]):
   const later = reads.filter((read) => isSameClient(read.client, client) && read.firstMs >= closedMs);
   const offsets = new Set(later.flatMap((read) => resetOf(read)?.offset ?? []));
   return offsets.size === 1 ? [...offsets][0] : undefined;
-}
-
-/** The position of a group that has no committed offset, if it is known. */
-export function positionAfterStart(
-  { runs, lowestCommit }: FreshStarts,
-  log: PartitionView | undefined,
-  nowMs: number,
-): ObservedPosition | undefined {
-  const run = runs.at(-1)!;
-  // With a commit, these runs are over, and the offset has been deleted since.
-  const start = lowestCommit === null ? runs.map((each) => startOf(each, log)).at(-1) : undefined;
-  if (start == null) return undefined;
-
-  // An application that stores its offsets elsewhere never commits, but keeps fetching.
-  const isReceiving = log?.reads.some(({ client, offset, fetchedMs, offers, closedMs }) => {
-    if (closedMs !== null || offset <= start.offset || !isSameClient(client, run.member.client)) return false;
-    const lastMs = offset >= log.lastStableOffset ? fetchedMs : (offers.at(-1)?.atMs ?? 0);
-    return nowMs - lastMs < RECENT_MS;
-  });
-  return { offset: start.offset, isStuck: isReceiving === false };
-}
-
-/** The position of a group whose member has been refused the records at `offset`, if it has resumed since. */
-export function positionAfterLoss(
-  member: Run['member'],
-  offset: number,
-  log: PartitionView,
-): ObservedPosition | undefined {
-  const failed = log.reads.findLast(
-    ({ client, outOfRange }) =>
-      outOfRange !== null &&
-      outOfRange.offset >= offset &&
-      outOfRange.atMs >= member.joinedMs &&
-      isSameClient(client, member.client),
-  );
-  const resumed = failed && resumedAt(failed, log.reads);
-  return resumed === undefined ? undefined : { offset: resumed, isStuck: false };
 }
