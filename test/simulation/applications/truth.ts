@@ -86,7 +86,7 @@ export class PartitionTruth {
   /** The records written and handled per second since `sinceMs`. */
   ratesSince(sinceMs: number): { readonly written: number; readonly handled: number } {
     const last = this.#moments.at(-1)!;
-    const first = this.#moments.findLast(({ atMs }) => atMs <= sinceMs) ?? this.#moments[0]!;
+    const first = this.#moments.find(({ atMs }) => atMs >= sinceMs)!;
     const seconds = (last.atMs - first.atMs) / 1000;
     return { written: (last.end - first.end) / seconds, handled: (last.handled - first.handled) / seconds };
   }
