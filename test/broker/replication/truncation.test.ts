@@ -22,7 +22,7 @@ import { content, Replicas } from './replicas.ts';
 const SCRIPTS = join(import.meta.dirname, 'truncation');
 const MAX_ROUNDS = 20;
 
-it.each(readdirSync(SCRIPTS))('%s', async (name) => {
+it.each(readdirSync(SCRIPTS))('a follower truncates as in the script %s', async (name) => {
   const path = join(SCRIPTS, name);
   await expect(await play(readFileSync(path, 'utf8'))).toMatchFileSnapshot(path);
 });
