@@ -83,7 +83,7 @@ function testCodeOf(entry) {
 
 /** @param {string} path */
 function dependenciesOf(path) {
-  if (!MODULE.test(path)) return [];
+  if (!MODULE.test(path) || !existsSync(join(root, path))) return [];
   let found = dependencies.get(path);
   if (found === undefined) {
     const source = readFileSync(join(root, path), 'utf8');
@@ -93,7 +93,10 @@ function dependenciesOf(path) {
     const named = [...source.matchAll(NAMED_PATH)].flatMap(([, name = '']) =>
       bases.map((base) => posix.join(base, name)),
     );
-    found = [...imported, ...named].filter((each) => TEST_CODE.test(each) && existsSync(join(root, each)));
+    // A module counts even if it is missing, because the change may have deleted or moved it.
+    found = [...imported, ...named].filter(
+      (each) => TEST_CODE.test(each) && (MODULE.test(each) || existsSync(join(root, each))),
+    );
     dependencies.set(path, found);
   }
   return found;

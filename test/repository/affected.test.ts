@@ -74,8 +74,8 @@ describe.skipIf(process.platform === 'win32')('a run', () => {
     ...more,
   });
 
-  /** Creates a repository with the real runner and these entries, in which `src/a` has an uncommitted change. */
-  function repositoryWith(variants: object) {
+  /** Creates a repository with the real runner, and these entries and files. `src/a` has an uncommitted change. */
+  function repositoryWith(variants: object, files: Record<string, string> = {}) {
     const cwd = mkdtempSync(join(tmpdir(), 'samsa-affected-'));
     onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
     const write = (path: string, text: string): void => {
@@ -90,6 +90,7 @@ describe.skipIf(process.platform === 'win32')('a run', () => {
     write('package.json', '{ "type": "module", "kafkaRelease": "0.0.0" }');
     write('.gitignore', '.cache');
     write('job.mjs', JOB);
+    for (const [path, text] of Object.entries(files)) write(path, text);
 
     const author = ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgsign=false'];
     for (const command of ['init', 'add .', 'commit -m Begin']) {
@@ -112,7 +113,7 @@ describe.skipIf(process.platform === 'win32')('a run', () => {
       const started = Array.from(output.matchAll(/^=== (?!plan|summary)(.*)/gm), ([, name]) => name);
       return { exitCode, output, started, summary: output.split('=== summary\n')[1]?.trimEnd().split('\n') };
     };
-    return { run, write };
+    return { cwd, run, write };
   }
 
   test('prints its plan, starts with the cheapest entry, and repeats it only after a change', async () => {
@@ -155,6 +156,21 @@ describe.skipIf(process.platform === 'win32')('a run', () => {
     expect(interrupted.summary?.at(-1)).toBe('1 passed, 0 failed, 2 not run');
     write('.cache/go', '');
     expect(await run(['HEAD'])).toMatchObject({ exitCode: 0, started: ['second', 'third'] });
+  });
+
+  test('selects the entries that still import or name a deleted module', async () => {
+    const using = (name: string) => job(1, '0', { covers: [], files: [`test/${name}.test.ts`] });
+    const { cwd, run } = repositoryWith(
+      { imports: using('imports'), names: using('names'), other: using('other') },
+      {
+        'test/imports.test.ts': "import './helper.ts';",
+        'test/names.test.ts': "fork('helper.ts');",
+        'test/other.test.ts': '',
+        'test/helper.ts': '',
+      },
+    );
+    rmSync(join(cwd, 'test/helper.ts'));
+    expect(await run(['HEAD'])).toMatchObject({ started: ['imports', 'names'] });
   });
 
   test('fails for an unknown commit', async () => {
