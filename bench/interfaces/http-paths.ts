@@ -150,7 +150,7 @@ export const httpPaths: Path[] = [
       onTopicPage(job, async (page) => {
         await page.getByRole('button', { name: 'Send to a topic' }).click();
         await page.getByRole('combobox', { name: 'Topic', exact: true }).selectOption(job.topic('console'));
-        const all = `${job.records.length.toLocaleString('en')} messages`;
+        const all = `${job.records.length.toLocaleString('en')} records`;
         await page.getByRole('button', { name: `Send ${all}` }).click();
         await page.getByText(`Sent ${all} to`).waitFor();
       }),
