@@ -40,6 +40,8 @@ export interface Frame {
    * @param isExpected whether bytes that can be a header are one
    */
   dataStart(bytes: Buffer, start: number, end: number, isExpected: boolean): number;
+  /** Whether the bytes after an apparent header fit the schema. Only for a header that can occur by chance. */
+  fits?(bytes: Buffer, start: number, end: number): boolean;
   /** Explains why a value cannot be decoded, if it has a header for another schema. */
   whyForeign?(bytes: Buffer, start: number, end: number): string | undefined;
 }

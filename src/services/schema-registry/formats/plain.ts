@@ -33,9 +33,14 @@ export class PlainLayout {
     if (frame === undefined || this.#isExpected) return;
 
     const starts = bounds.subarray(0, -1);
-    const hasHeader = (isExpected: boolean) => (start: number, index: number) =>
-      frame.dataStart(bytes, start, bounds[index + 1]!, isExpected) > start;
-    this.#isExpected = starts.every(hasHeader(true)) && starts.some(hasHeader(false));
+    const hasHeader = (start: number, index: number) =>
+      frame.dataStart(bytes, start, bounds[index + 1]!, false) > start;
+    const mayHaveHeader = (start: number, index: number) => {
+      const end = bounds[index + 1]!;
+      const dataStart = frame.dataStart(bytes, start, end, true);
+      return dataStart > start && frame.fits?.(bytes, dataStart, end) !== false;
+    };
+    this.#isExpected = starts.every(mayHaveHeader) && starts.some(hasHeader);
   }
 
   /** Returns where a value's data starts. Throws if it lacks the framing that was named. */

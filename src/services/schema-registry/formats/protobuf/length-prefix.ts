@@ -30,6 +30,7 @@ export function lengthPrefixFrame(plan: MessagePlan): Frame {
       const fit = isExpected ? 'invalid' : fitOf(plan, whole);
       return fit === 'invalid' || (fit === 'irregular' && fitOf(plan, data) === 'regular') ? data.start : start;
     },
+    fits: (bytes, start, end) => fitOf(plan, { bytes, start, end }) !== 'invalid',
   };
 }
 
