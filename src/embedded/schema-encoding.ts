@@ -60,7 +60,7 @@ export async function encodeMessages(
     ...(choices.valueSchema && { value: jsonOf(message.value) }),
   }));
 
-  const { encode } = await lazy.codec(cluster, { task: { owner: OWNER } }).encoder(topic, choices);
+  const { encode } = await lazy.codec(cluster, { task: { owner: OWNER } }).encoder(topic, choices, asJson);
   const where = (at: number): string => (messages.length > 1 ? `messages[${at}].` : '');
   return encode(asJson, { maxBytes: 2 ** 31, where });
 }

@@ -33,6 +33,7 @@ import {
 } from '../copy/group-offsets.ts';
 import { hiddenTopics } from '../copy/hidden-topics.ts';
 import { lackOfRoom } from '../copy/pending-messages.ts';
+import { withEarlierIds } from '../copy/plain-schemas.ts';
 import type { RegistrySnapshot } from '../copy/registry-snapshot.ts';
 import { copySchemas, originOf, restorePlainSchemas } from '../copy/schemas.ts';
 import { readTopicDefaults } from '../copy/topic-configs.ts';
@@ -128,7 +129,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
       // Create the ACLs first, so that the restored records are never readable without them.
       await addAcls(cluster, plan.acls);
       for (const topic of created) await createMirrorTopic(cluster, topic);
-      await keepPlainSchemas(context);
+      await keepPlainSchemas(context, plan);
       await copyRecords(context, plan);
       await addQuotas(cluster, plan.quotas, summary.omit);
       await restoreProgress(context, plan, groups, queues);
@@ -363,7 +364,8 @@ async function restoreSchemas(context: RestoreContext, { schemas: archived }: Re
   return records.length;
 }
 
-async function keepPlainSchemas({ cluster, targets, options, summary }: RestoreContext): Promise<void> {
+async function keepPlainSchemas(context: RestoreContext, { schemas: archived }: RestorePlan): Promise<void> {
+  const { cluster, targets, options, summary } = context;
   const { schemasTopic = SCHEMAS_TOPIC } = options;
   if (schemasTopic === null) return;
 
@@ -374,7 +376,8 @@ async function keepPlainSchemas({ cluster, targets, options, summary }: RestoreC
     const byName = new Map(topics.map(({ name, topicId }) => [name, topicId]));
     return new Map(kept.map(({ source }) => [source.topicId, byName.get(source.name)!]));
   });
-  await restorePlainSchemas(cluster, schemasTopic, topicIds).catch((failure: unknown) => {
+  const allIds = archived === undefined ? topicIds : withEarlierIds(archived, topicIds);
+  await restorePlainSchemas(cluster, schemasTopic, allIds).catch((failure: unknown) => {
     if (!(failure instanceof KafkaError)) throw failure;
     summary.note(`if the topics had plain schemas, save them again: ${failure.message}`);
   });

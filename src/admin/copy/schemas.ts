@@ -51,7 +51,7 @@ export async function copySchemas(
   });
 }
 
-/** Gives restored topics the plain schemas of their originals. */
+/** Gives copied topics the plain schemas that this cluster has saved for their originals. */
 export function restorePlainSchemas(cluster: Cluster, topic: string, topicIds: CopiedTopicIds): Promise<void> {
   return cluster.retrying(async () => {
     const { snapshot, endOffset = 0 } = await readRegistry(cluster, topic);

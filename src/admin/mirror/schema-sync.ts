@@ -1,8 +1,8 @@
 import type { Cluster } from '../../client/cluster.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
-import { type CopiedTopicIds, settingsForCopies } from '../copy/plain-schemas.ts';
+import { type CopiedTopicIds, settingsForCopies, withEarlierIds } from '../copy/plain-schemas.ts';
 import type { SchemaSelection } from '../copy/schema-selection.ts';
-import { copySchemas, offsetRangeOf, originOf, readRegistry } from '../copy/schemas.ts';
+import { copySchemas, offsetRangeOf, originOf, readRegistry, restorePlainSchemas } from '../copy/schemas.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
 
 type Outcome = Omit<SchemaSelection, 'records'>;
@@ -48,6 +48,7 @@ export class SchemaSync {
     const fingerprint = JSON.stringify([origin, range, localRange, [...topicIds]]);
     if (fingerprint === this.#last?.fingerprint) return this.#last.outcome;
     const { snapshot } = await source.retrying(() => readRegistry(source, topic));
+    const allIds = withEarlierIds(snapshot, topicIds);
     for (const entry of settingsForCopies(snapshot, topicIds)) snapshot.entries.set(entry.key, entry);
     const isWhole = definition.topics.length + definition.excludedTopics.length === 0;
     const { records: _, ...outcome } = await copySchemas(destination, this.#localTopic, snapshot, {
@@ -56,6 +57,8 @@ export class SchemaSync {
       selectsTopic: isWhole ? undefined : selectsTopic(definition, mirrored),
       dryRun,
     });
+    const mayBeFailback = allIds.size > topicIds.size && definition.schemasTopic !== null;
+    if (mayBeFailback && !dryRun) await restorePlainSchemas(destination, this.#localTopic, allIds);
     this.#last = { fingerprint, outcome };
     return outcome;
   }

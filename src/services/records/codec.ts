@@ -4,11 +4,12 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
-import type { ConsumedMessage, Message } from '../../client/messages.ts';
+import { type ConsumedMessage, type Message, toBytes } from '../../client/messages.ts';
 import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
+import { isBinary } from '../schema-registry/binary.ts';
 import { asRequestError, RegistryError } from '../schema-registry/errors.ts';
 import type { SchemaIdMemory, SchemaRegistry } from '../schema-registry/registry.ts';
 import { currentChoices, type TopicChoices } from '../schema-registry/saved-choice.ts';
@@ -19,6 +20,7 @@ import {
   changed,
   type DecodedMessage,
   hasSchemaId,
+  type MessagePart,
   mayBeInteger,
   mayHaveSchema,
   PARTS,
@@ -124,8 +126,9 @@ export class RecordCodec {
   /**
    * Rejects with INVALID_REQUEST if one of the schemas does not exist, or if the consumers of the topic's newest records
    * could not read what the defaults would write.
+   * @param all every message that will be encoded, if they are known
    */
-  async encoder(topic: string, wanted: WantedSchemas): Promise<Encoder> {
+  async encoder(topic: string, wanted: WantedSchemas, all?: readonly Message[]): Promise<Encoder> {
     const cluster = this.#cluster;
     const state = await this.#stateFor(wanted);
     const saved = await currentChoices(cluster, state, topic);
@@ -135,6 +138,7 @@ export class RecordCodec {
     const checks = PARTS.map(async (part, at) => {
       if (wanted[`${part}Schema`] === undefined) return undefined;
       const choice = given[at];
+      if (all?.some((each) => takesFormat(each, part, choice)) === false) return choice;
       const question = choice ? values!.questionOf(choice, topic, part) : { topic, part, wanted: TEXT };
       return inTopicFormat(cluster, state, question, choice);
     });
@@ -260,6 +264,12 @@ function resolved(wanted: WantedSchemas['keySchema'], state: RegistryState, subj
   if (wanted?.auto !== true) return wanted;
   const exists = isSaved || state.versions(withoutAlias(state, subject)).length > 0;
   return exists ? { subject, ...wanted } : undefined;
+}
+
+/** Null is the same in every format, and binary data that no schema converts is already in the writer's own. */
+function takesFormat(message: Message, part: MessagePart, choice: Choice | undefined): boolean {
+  const bytes = toBytes(part, message[part]);
+  return bytes !== null && (choice !== undefined || !isBinary(bytes));
 }
 
 function isFromFiles(choice: Choice): boolean {

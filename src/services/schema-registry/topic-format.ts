@@ -58,11 +58,9 @@ export async function compareFormat(
   state: RegistryState,
   question: FormatQuestion,
 ): Promise<FormatAnswer> {
-  const { topic, part, wanted } = question;
+  const { part, wanted } = question;
   let answer: FormatAnswer = { other: undefined, fit: undefined };
-  for await (const records of newestRecords(cluster, topic)) {
-    // No bytes are valid in many formats, so they tell nothing.
-    const sample = records.filter((each) => (each[part]?.length ?? 0) > 0);
+  for await (const sample of newestRecords(cluster, question)) {
     const seen = sample.map((each) => apparentFormat(state, each, question));
     if (seen.some((each) => matches(each, wanted))) return { other: undefined, fit: undefined };
     if (sample.length === 0) continue;

@@ -59,6 +59,40 @@ describe('a default write', () => {
     expect((await send({ auto: true })).status).toBe(200);
   });
 
+  test('of null, or of bytes that no schema converts, is accepted in any topic', async () => {
+    await broker.produce('t', { key: 'A', value: ORDER });
+    expect((await send({ auto: true }, { value: { base64: ORDER.toString('base64') } })).status).toBe(200);
+
+    await register();
+    await register('t-key');
+    expect((await send({ auto: true }, { key: 'A', value: null })).status).toBe(200);
+    expect((await send({ subject: 't-value', plain: true }, { keySchema: { auto: true } })).status).toBe(200);
+    await broker.produce('t', { key: 'A', value: null }, { valueSchema: {} });
+    expect(await stored()).toEqual([ORDER, ORDER, null, ORDER, null]);
+  });
+
+  test('follows the committed records behind aborted ones and tombstones', async () => {
+    const abort = (topic: string, each: Buffer) =>
+      expect(
+        broker.transaction(async (transaction) => {
+          await transaction.send(topic, Array(20).fill({ value: each }));
+          throw new Error('abort');
+        }),
+      ).rejects.toThrow('abort');
+    await register();
+    await register('u-value');
+
+    await broker.produce('u', { value: WITH_ID });
+    await abort('u', ORDER);
+    expect((await send({ auto: true }, { topic: 'u' })).status).toBe(200);
+
+    await broker.produce('t', { value: ORDER });
+    await abort('t', WITH_ID);
+    expect((await send({ auto: true })).status).toBe(400);
+    await broker.produce('t', Array(20).fill({ key: 'A', value: null }));
+    expect((await send({ auto: true })).status).toBe(400);
+  });
+
   test('is accepted from a user who may not read the topic', async () => {
     const configs = {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -161,6 +195,24 @@ describe('a plain schema', () => {
 
     await recreate(copy);
     expect(await shown(copy)).toEqual([ORDER]);
+  });
+
+  test.each(['mirror', 'restore'])('returns to its first cluster with a %s of the copy', async (way) => {
+    await savedTopic();
+    await using copy = await startBroker({ logger: silentLogger });
+    await samsa(`mirror start m --from ${broker.bootstrapServers}`, copy.port);
+    await samsa('mirror promote m --idle 0', copy.port);
+    await broker.deleteTopic('t');
+
+    if (way === 'mirror') {
+      await samsa(`mirror start back --from ${copy.bootstrapServers}`);
+      await samsa('mirror promote back --idle 0');
+    } else {
+      const directory = temporaryDirectory();
+      await samsa(`backup --to ${directory}`, copy.port);
+      await samsa(`restore --from ${directory}`);
+    }
+    expect(await shown()).toEqual([value]);
   });
 
   test('of an init file is left out with a warning if the records contradict it', async () => {

@@ -84,7 +84,7 @@ function hasBinaryRecord(bytes: Buffer): boolean {
 /**
  * Encodes JSON keys and values, and also returns the schemas that were used. Rejects with TOPIC_AUTHORIZATION_FAILED if
  * the user may not write to the topic, which is checked first.
- * @param onMisfit see `EncodeOptions`
+ * @param onMisfit see `EncodeOptions`. Only a preview has it, whose message stands for any.
  */
 export async function encoded(
   messages: readonly Message[],
@@ -97,7 +97,8 @@ export async function encoded(
   context.checkMayWrite(request, wanted.topic);
 
   return holdingShare(request, context, async () => {
-    const { schemas, encode } = await (await context.codecOf(request)).encoder(wanted.topic, wanted);
+    const codec = await context.codecOf(request);
+    const { schemas, encode } = await codec.encoder(wanted.topic, wanted, onMisfit ? undefined : messages);
     const all = await encode(messages, {
       maxBytes: context.config.httpRequestMaxBytes,
       where: (at) => (messages.length > 1 ? `records[${at}].` : ''),
