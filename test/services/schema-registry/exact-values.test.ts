@@ -438,7 +438,8 @@ describe('Protobuf', () => {
     expect(() => encode(schema, '{}')).toThrow('a is missing');
     expect(() => encode(schema, '{"a":1,"e":"C"}')).toThrow('e must be one of A, B');
     const newer = '{"a":0,"e":7,"r":[]}';
-    expect([shown(schema, '0008001007'), encoded(schema, newer)]).toEqual([newer, '0008001007']);
+    expect(shown(schema, '0008001007')).toBe(newer);
+    expect(() => encode(schema, newer)).toThrow('e must be one of A, B');
   });
 
   test('supports extensions at the top level of a file, and in its imports', () => {
