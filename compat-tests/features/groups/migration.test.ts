@@ -8,6 +8,7 @@
 import assert from 'node:assert/strict';
 import { beforeAll, describe } from 'vitest';
 import { type Command, outputOf, samsaCommand } from '../../harness/commands.ts';
+import { requesterOf } from '../../harness/raw/connection.ts';
 import { isShort, step, useBroker } from '../../harness/suite.ts';
 import { findDoubles, installMembers, type Member, produce, startMember, Watch } from './members.ts';
 
@@ -16,6 +17,8 @@ type Protocol = 'classic' | 'consumer';
 
 const CLIENTS: readonly Client[] = ['java', 'librdkafka', 'librdkafka', 'java'];
 const PARTITIONS = 12;
+/** The values of `MemberType` in ConsumerGroupDescribe (KIP-1099). */
+const MEMBER_TYPES: Record<Protocol, number> = { classic: 0, consumer: 1 };
 
 const COOPERATIVE: Record<Client, string> = {
   java: 'partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor',
@@ -54,6 +57,10 @@ describe.each(isShort ? ['cooperative'] : ['cooperative', 'eager', 'static'])('%
     const groups: { group: string; type: string }[] = JSON.parse(await samsa('group', 'list'));
     return groups.find(({ group }) => group === name)!.type;
   };
+  const countMembers = async (protocol: Protocol) => {
+    const { groups } = await requesterOf(broker.address)('ConsumerGroupDescribe', 1, { groupIds: [name] });
+    return groups[0]!.members.filter(({ memberType }) => memberType === MEMBER_TYPES[protocol]).length;
+  };
 
   beforeAll(async () => {
     await samsa('topic', 'create', name, '--partitions', String(PARTITIONS));
@@ -73,6 +80,8 @@ describe.each(isShort ? ['cooperative'] : ['cooperative', 'eager', 'static'])('%
         await running[index]!.leave();
         start(index, protocol);
         await settle();
+        const isMixed = index < CLIENTS.length - 1;
+        if (isMixed) assert.equal(await countMembers(protocol), index + 1, `members described as ${protocol}`);
       }
       assert.equal(await typeOfGroup(), protocol);
     });
