@@ -13,8 +13,8 @@ import { type Context, isContext, runInThisContext, Script } from 'node:vm';
 /** An entry starts with a SHA-1 of its source and its code, since V8 checks only the length of the source. */
 const DIGEST_BYTES = 20;
 
-/** The entry points share one cache, and with it their modules. Jest runs this file anew for each test file. */
-let shared: CodeCache | undefined;
+/** By directory. A package's entry points share a cache, and with it their modules. Jest runs this file anew for each test file. */
+const caches = new Map<string, CodeCache>();
 
 /**
  * Returns the exports of a file in the package. Returns undefined if there can be no cache, and the caller must use
@@ -45,8 +45,9 @@ function cacheFor(packageDirectory: string, file: string): CodeCache | undefined
   const context = ownContext();
   if (directory === undefined || context === undefined) return;
 
-  shared ??= new CodeCache(directory, context);
-  return shared;
+  const cache = caches.get(directory) ?? new CodeCache(directory, context);
+  caches.set(directory, cache);
+  return cache;
 }
 
 class CodeCache {
