@@ -13,8 +13,11 @@ export interface LeftOverTopic {
 export function leftOverTopics(groupId: string, partitions: readonly Lag[]): LeftOverTopic[] {
   const byTopic = Map.groupBy(partitions, ({ topic }) => topic);
   return Array.from(byTopic, ([topic, all]) => {
-    const command = shellCommand`samsa group delete-offsets ${groupId} --topic ${topic}`;
+    const deletion = suggest(
+      'Unless it will return there, delete them',
+      shellCommand`samsa group delete-offsets ${groupId} --topic ${topic}`,
+    );
     const offsets = all.map(({ partition, offset }) => ({ partition, offset }));
-    return { topic, offsets, commands: [suggest('Unless it will return there, delete them', command)] };
+    return { topic, offsets, commands: [deletion] };
   });
 }
