@@ -135,7 +135,6 @@ const folderRules: ImportRules = {
     'broker/diagnostics/error-codes.ts',
     'broker/diagnostics/evidence.ts',
     'broker/diagnostics/libraries.ts',
-    'broker/diagnostics/resumptions.ts',
   ],
   'broker/mirroring': [...clusterClient, 'admin', 'common/security/pem.ts'],
   'broker/balancing': [...clusterClient, 'admin'],

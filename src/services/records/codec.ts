@@ -9,7 +9,7 @@ import type { TimeBudget } from '../../common/async/time-budget.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
-import { isBinary } from '../schema-registry/binary.ts';
+import { isBinary } from '../../common/text/binary.ts';
 import { asRequestError, RegistryError } from '../schema-registry/errors.ts';
 import type { SchemaIdMemory, SchemaRegistry } from '../schema-registry/registry.ts';
 import { currentChoices, type TopicChoices } from '../schema-registry/saved-choice.ts';

@@ -5,7 +5,7 @@
 import type { Cluster } from '../../client/cluster.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { formatGuid } from '../../client/schemas/schema-content.ts';
-import { isBinary } from './binary.ts';
+import { isBinary } from '../../common/text/binary.ts';
 import { RegistryError } from './errors.ts';
 import type { SampleFit } from './formats/sample-fit.ts';
 import { newestRecords } from './newest-records.ts';

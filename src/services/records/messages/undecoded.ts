@@ -1,6 +1,6 @@
 /** Recognizes and counts the messages that were not decoded, including those that may need a plain schema (ADR 0340). */
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { isBinary } from '../../schema-registry/binary.ts';
+import { isBinary } from '../../../common/text/binary.ts';
 import { type DecodedMessage, schemaMark } from '../../schema-registry/wire.ts';
 
 /** Whether a value without a schema ID is still binary after decoding. Binary integers start with a zero byte. */

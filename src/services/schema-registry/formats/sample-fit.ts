@@ -1,5 +1,5 @@
 /** Tries a plain schema on a sample of a topic's keys or values. */
-import { isBinary } from '../binary.ts';
+import { isBinary } from '../../../common/text/binary.ts';
 import type { Framing, PlainUse } from '../wire.ts';
 import { Output, ValueTooLargeError } from './bytes/output.ts';
 import type { ParsedSchema } from './format.ts';

@@ -1,6 +1,8 @@
 /** Tells binary data from text. */
 import { isUtf8 } from 'node:buffer';
-import { Token } from '../../common/json/json-scanner.ts';
+
+const OPENING_BRACE = 0x7b;
+const CLOSING_BRACE = 0x7d;
 
 /** Tab, line feed, form feed, carriage return, and the escape that starts a terminal colour. */
 const CONTROLS_IN_TEXT = (1 << 9) | (1 << 10) | (1 << 12) | (1 << 13) | (1 << 27);
@@ -12,7 +14,7 @@ export function isBinaryByte(byte: number): boolean {
 
 /** Whether the bytes start and end like a JSON object, which in practice no Avro or Protobuf value does. */
 function isJsonObject(bytes: Buffer, start: number, end: number): boolean {
-  return end > start && bytes[start] === Token.BRACE && bytes[end - 1] === Token.END_BRACE;
+  return end > start && bytes[start] === OPENING_BRACE && bytes[end - 1] === CLOSING_BRACE;
 }
 
 export function isBinary(bytes: Buffer, start = 0, end = bytes.length): boolean {
