@@ -4,9 +4,9 @@ import { type Group, listGroups } from '../api/groups.ts';
 import { backlogOf } from '../api/queues.ts';
 import { type LoadState, useLoaded } from '../app/use-loaded.ts';
 import { useFindings } from '../findings/application-findings.tsx';
+import { receivesNothing } from './receives-nothing.ts';
 
 const LIST_REFRESH_MS = 3000;
-const RECEIVES_NOTHING = ['missing-topic', 'empty-topic', 'starts-at-latest'];
 
 /** A queue's lag includes its delayed jobs, which are in no partition yet. */
 export function useGroups(topic?: string): LoadState<readonly Group[]> {
@@ -19,9 +19,9 @@ export function useGroups(topic?: string): LoadState<readonly Group[]> {
 }
 
 /** Describes a group's lag in words, such as `4 minutes behind, falling behind`. Unknown parts are left out. */
-export function LagTrend({ group, lag, timeLagMs, outlook }: Pick<Group, 'group' | 'lag' | 'timeLagMs' | 'outlook'>) {
-  // A group that reads the wrong topic, or has skipped its records, has no lag either.
-  const isIdle = useFindings({ group }).some(({ code }) => RECEIVES_NOTHING.includes(code)) && lag === 0;
+export function LagTrend(props: Pick<Group, 'group' | 'lag' | 'timeLagMs' | 'outPerSecond' | 'outlook'>) {
+  const { group, lag, timeLagMs, outlook } = props;
+  const isIdle = receivesNothing(props, useFindings({ group }));
   const parts = [timeLagMs && `${age(timeLagMs)} behind`, outlook].filter(Boolean);
   const tone = lag === 0 ? 'muted' : outlook === FALLING_BEHIND ? 'note' : '';
   return <span className={`lag-trend ${tone}`}>{isIdle ? 'not receiving records' : parts.join(', ')}</span>;

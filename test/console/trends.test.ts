@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { History } from '../../console/api/cluster.ts';
 import { withKept } from '../../console/cluster/kept-histories.ts';
+import { receivesNothing } from '../../console/groups/receives-nothing.ts';
 import { totalLag } from '../../src/client/groups/total-lag.ts';
 
 test('a commit beyond the end of one partition does not hide the backlog of another', () => {
@@ -8,6 +9,14 @@ test('a commit beyond the end of one partition does not hide the backlog of anot
   expect(of(-41, 41)).toBe(41);
   expect(of(2, null)).toBeNull();
   expect(of(-41, 0)).toBe(-41);
+});
+
+test('a group is not said to receive nothing if it reads another topic, or has only skipped records at a restart', () => {
+  const quiet = { lag: 0, outPerSecond: 0 };
+  expect(receivesNothing(quiet, [{ code: 'empty-topic', partition: null }])).toBe(true);
+  expect(receivesNothing(quiet, [{ code: 'starts-at-latest', partition: null }])).toBe(true);
+  expect(receivesNothing({ ...quiet, outPerSecond: 5 }, [{ code: 'empty-topic', partition: null }])).toBe(false);
+  expect(receivesNothing(quiet, [{ code: 'starts-at-latest', partition: 0 }])).toBe(false);
 });
 
 function history(...seconds: number[]): History {

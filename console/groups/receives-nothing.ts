@@ -1,0 +1,13 @@
+import type { ApplicationFinding } from '../../protocol/samsa/diagnostics.ts';
+
+/** Whether a group has no lag only because it reads the wrong topic, or has skipped all its records. */
+export function receivesNothing(
+  { lag, outPerSecond }: Readonly<Record<'lag' | 'outPerSecond', number | null>>,
+  findings: readonly Pick<ApplicationFinding, 'code' | 'partition'>[],
+): boolean {
+  if (lag !== 0 || (outPerSecond ?? 0) > 0) return false;
+  return findings.some(({ code, partition }) =>
+    // With a partition, the finding is about a restart, and remains while the group receives later records.
+    code === 'starts-at-latest' ? partition === null : code === 'missing-topic' || code === 'empty-topic',
+  );
+}
