@@ -40,11 +40,11 @@ export interface Sources extends DiagnosticsPorts {
 export class Collectors {
   readonly clients = new ClientTable((link) => this.#closed(link));
   readonly members = new MemberCollector();
-  readonly runs = new RunCollector();
   readonly lookups = new LookupCollector();
   readonly incidents = new Incidents();
   readonly failures: FailureCollector;
   readonly reads: ReadCollector;
+  readonly runs: RunCollector;
   readonly writes: WriteCollector;
   readonly samples: SampleCollector;
   readonly schemas: SchemaCollector;
@@ -59,6 +59,7 @@ export class Collectors {
     this.#onAbandoned = onAbandoned;
     this.failures = new FailureCollector(ports.config);
     this.reads = new ReadCollector(ports);
+    this.runs = new RunCollector(() => ports.image());
     this.schemas = new SchemaCollector(ports);
     this.samples = new SampleCollector(ports, this.incidents);
     const onBatch = ports.config.samsaDiagnostics === 'full' ? this.samples.appended.bind(this.samples) : undefined;

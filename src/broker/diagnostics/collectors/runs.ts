@@ -1,5 +1,6 @@
 import type { RequestSummary } from '../../../../protocol/samsa/diagnostics.ts';
-import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { FreshStarts, Membership } from '../evidence.ts';
 import { MAX_NAME_CHARS, recent } from './recent.ts';
 
@@ -10,13 +11,18 @@ const MAX_LATER_RUNS = 3;
 /** Follows the members that are assigned a partition in which their group has no committed offset. */
 export class RunCollector {
   readonly #starts = recent<string, FreshStarts>(MAX_PARTITIONS);
+  readonly #image: () => MetadataImage;
+
+  constructor(image: () => MetadataImage) {
+    this.#image = image;
+  }
 
   get isEmpty(): boolean {
     return this.#starts.size === 0;
   }
 
   of(groupId: string, partition: TopicPartition): FreshStarts | undefined {
-    return this.#starts.get(keyOf(groupId, partition));
+    return this.#starts.get(this.#keyOf(groupId, partition));
   }
 
   /**
@@ -37,7 +43,7 @@ export class RunCollector {
       if (last !== undefined) last.untilMs = atMs;
       const all = [...runs, { member, atMs, untilMs: Number.POSITIVE_INFINITY, start: null }];
       if (all.length > 1 + MAX_LATER_RUNS) all.splice(1, 1);
-      this.#starts.set(keyOf(groupId, partition), { runs: all, lowestCommit: null });
+      this.#starts.set(this.#keyOf(groupId, partition), { runs: all, lowestCommit: null });
     }
   }
 
@@ -46,7 +52,7 @@ export class RunCollector {
     if (this.isEmpty) return;
     for (const partition of partitions) {
       const { offset } = partition;
-      const starts = this.#starts.peek(keyOf(groupId, partition));
+      const starts = this.#starts.peek(this.#keyOf(groupId, partition));
       if (starts === undefined || offset === null || offset < 0) continue;
       starts.lowestCommit = Math.min(offset, starts.lowestCommit ?? offset);
     }
@@ -55,8 +61,9 @@ export class RunCollector {
   reset(): void {
     this.#starts.clear();
   }
-}
 
-function keyOf(groupId: string, partition: TopicPartition): string {
-  return `${partitionName(partition)} ${groupId}`;
+  /** The offsets of a deleted topic say nothing about a later one with its name. */
+  #keyOf(groupId: string, { topic, partition }: TopicPartition): string {
+    return `${this.#image().topicsByName.get(topic)?.id ?? topic} ${partition} ${groupId}`;
+  }
 }
