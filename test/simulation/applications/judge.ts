@@ -4,10 +4,15 @@
  * 1. A restarted broker has forgotten where members started, what they skipped, and the history of the lag.
  * 2. For a minute after a change of members, the coordinator may still count those that have gone. While a group has no
  *    members, it may count the topics that the group has left.
- * 3. Rates and outlooks are judged only after `STEADY_MS` without a change, and rates may be off by `TOLERANCE`.
+ * 3. Rates and outlooks are judged only after `STEADY_MS` without a change, and rates may be off by `TOLERANCE`. With
+ *    rare commits, the rate out needs longer.
  * 4. Nobody can tell whether deleted offsets of a transactional partition were records, unless the lag was measured
  *    before. A finding may then say "may have missed up to".
- * 5. The start of a consumer that does not join its group is unknown. So is that of a member that has left.
+ * 5. The start of a consumer that does not join its group is unknown. So is that of a member that has left. Without
+ *    members, a partition in which the group has never committed therefore need not delay the wait.
+ * 6. A lag may include deleted offsets, until the group has resumed after them.
+ * 7. A count of skipped records may say "up to", and is then the number of offsets.
+ * 8. Only the texts about skips and `falling-behind` are read. Other findings are judged by their severity and advice.
  */
 import type { ApplicationFinding } from '../../../protocol/samsa/diagnostics.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -17,9 +22,13 @@ import type { PartitionTruth } from './truth.ts';
 
 const SETTLED_MS = 60_000;
 const STEADY_MS = 150_000;
+/** With rare commits, the rate out covers this time before the latest commit, extended back to another commit. */
+const RARE_COMMITS_WINDOW_MS = 120_000;
 const TOLERANCE = 0.2;
 /** The time within which the reference promises `falling-behind`, for a group that is at least a third too slow. */
 const REPORTED_WITHIN_MS = 360_000;
+/** The reference promises nothing below a lag of 100, and the last sample is up to ten seconds old. */
+const REPORTED_LAG = 150;
 /** Reading the statements takes some time. */
 const AGE_SLACK_MS = 2000;
 
@@ -85,9 +94,13 @@ function* ages(app: Application, { progress }: Statements): Generator<string> {
   const counted = progress.partitions
     .filter(({ lag }) => lag !== null)
     .map((each) => truthOf(app, partitionName(each)));
-  if (progress.ageMs === null || !counted.every((truth) => isObservable(app, truth))) return;
+  if (!counted.every((truth) => isObservable(app, truth))) return;
   const ageMs = Math.max(0, ...counted.map((truth) => ageOf(app, truth)));
-  if (Math.abs(progress.ageMs - ageMs) > AGE_SLACK_MS) yield `age: ${progress.ageMs} ms instead of ${ageMs} ms`;
+  if (progress.ageMs === null) {
+    if (progress.lag !== null && ageMs > 0) yield `missing age: the oldest unread record is ${ageMs} ms old`;
+  } else if (Math.abs(progress.ageMs - ageMs) > AGE_SLACK_MS) {
+    yield `age: ${progress.ageMs} ms instead of ${ageMs} ms`;
+  }
 }
 
 function* rates(app: Application, { progress }: Statements): Generator<string> {
@@ -97,6 +110,7 @@ function* rates(app: Application, { progress }: Statements): Generator<string> {
   const handled = app.commitEveryMs === Number.POSITIVE_INFINITY ? 0 : sum(truths.map((each) => each.handled));
   const { inPerSecond, outPerSecond } = progress;
   if (inPerSecond !== null && !isNear(inPerSecond, written)) yield `rate: ${inPerSecond} in instead of ${written}`;
+  if (handled > 0 && calmMs(app) < RARE_COMMITS_WINDOW_MS + 2 * app.commitEveryMs) return;
   if (outPerSecond !== null && !isNear(outPerSecond, handled)) yield `rate: ${outPerSecond} out instead of ${handled}`;
 }
 
@@ -110,9 +124,14 @@ function falling(app: Application): PartitionTruth[] {
 }
 
 function* outlook(app: Application, said: Statements): Generator<string> {
-  const [worst] = falling(app).filter((truth) => app.protocol !== 'manual' || truth.committed !== null);
+  const growing = falling(app).filter((truth) => app.protocol !== 'manual' || truth.committed !== null);
+  const [worst] = growing;
   if (worst !== undefined && /keeping up|catches up|caught up/.test(said.outlook ?? '')) {
     yield `outlook: "${said.outlook}", but the lag of ${worst.name} grows without end`;
+  }
+  const large = growing.find((truth) => isObservable(app, truth) && truth.end - truth.handled >= REPORTED_LAG);
+  if (large !== undefined && !/falling behind|no recent commits/.test(said.outlook ?? '')) {
+    yield `missing outlook: "${said.outlook}", but the lag of ${large.name} grows without end`;
   }
 
   const keepsUp =
@@ -154,10 +173,11 @@ function* alert(app: Application, { alerting }: Statements): Generator<string> {
 
 function* truthOfFinding(app: Application, finding: ApplicationFinding): Generator<string> {
   const { code, status, text, action, commands } = finding;
+  const isAboutSkip = /\(offsets \d+ to \d+\)/.test(text);
   const hasSkipped = app.partitions.some((truth) => truth.skips.some(({ from, to }) => truth.records(from, to) > 0));
-  if (status === 'warning' && app.isCorrect && !hasSkipped) yield `false warning: ${text}`;
+  if (status === 'warning' && app.isCorrect && !(isAboutSkip && hasSkipped)) yield `false warning: ${text}`;
   if (code === 'falling-behind') yield* truthOfFallingBehind(app, finding);
-  if (/\(offsets \d+ to \d+\)/.test(text)) yield* truthOfSkip(app, finding);
+  if (isAboutSkip) yield* truthOfSkip(app, finding);
 
   if (action !== null) {
     const stops = app.topics.get(action.topic)![action.partition]!.stops.filter((offset) => offset === action.offset);
@@ -203,7 +223,7 @@ function* truthOfSkip(app: Application, finding: ApplicationFinding): Generator<
   const { from, to } = rangeOf(finding);
   const [, upTo, count] = /(up to )?(\d+) records? of/.exec(text) ?? [];
   const records = truth.records(from, to);
-  const isCounted = upTo === undefined ? records === Number(count) : records <= Number(count);
+  const isCounted = Number(count) === (upTo === undefined ? records : to - from);
   if (!isCounted || (records === 0 && !text.includes('may have'))) {
     yield `wrong number: ${records} records, but: ${text}`;
   }
@@ -231,7 +251,7 @@ function* missingFindings(app: Application, { findings }: Statements): Generator
     }
   }
 
-  const slow = falling(app).filter((truth) => truth.stuckAt === null && truth.end - truth.handled >= 150);
+  const slow = falling(app).filter((truth) => truth.stuckAt === null && truth.end - truth.handled >= REPORTED_LAG);
   const [finding] = findings.filter(({ code }) => code === 'falling-behind');
   if (slow.length > 0 && calmMs(app) >= REPORTED_WITHIN_MS) {
     const isNamed = slow.some(
