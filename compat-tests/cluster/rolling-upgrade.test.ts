@@ -11,9 +11,10 @@ import { appendFileSync } from 'node:fs';
 import { type Queue, queue } from 'samsa-kafka/queue';
 import { afterAll, describe } from 'vitest';
 import { Copiers } from '../features/transactions/copiers.ts';
-import { Cluster, type ClusterNode } from '../harness/cluster.ts';
+import { Cluster } from '../harness/cluster.ts';
 import { outputOf, samsaCommand } from '../harness/commands.ts';
 import { buildOf } from '../harness/earlier-builds.ts';
+import { fresh } from '../harness/random.ts';
 import { step, suiteOptions } from '../harness/suite.ts';
 import { eventually, until } from '../harness/wait.ts';
 
@@ -51,6 +52,16 @@ describe.each(options.from === undefined ? EARLIER_BUILDS : [options.from])('fro
     node.checkout = checkout;
     await node.start();
     await untilHealthy();
+  }
+
+  /** A node writes a snapshot only if the metadata has changed. */
+  async function nextSnapshot(id: number): Promise<void> {
+    const node = cluster.node(id);
+    const { length } = node.log;
+    await until(`a snapshot of ${node.name}`, async () => {
+      await samsa(['topic', 'create', fresh('change')]);
+      return node.log.includes('wrote a snapshot of the metadata', length);
+    });
   }
 
   async function expectProgress(): Promise<void> {
@@ -91,7 +102,7 @@ describe.each(options.from === undefined ? EARLIER_BUILDS : [options.from])('fro
 
   step('node 1 is upgraded, and the others write snapshots', async () => {
     await restart(1, later);
-    await Promise.all([2, 3].map((id) => nextSnapshot(cluster.node(id))));
+    for (const id of [2, 3]) await nextSnapshot(id);
   });
 
   step('node 2 is upgraded', async () => {
@@ -100,7 +111,7 @@ describe.each(options.from === undefined ? EARLIER_BUILDS : [options.from])('fro
   });
 
   step('node 2 writes a snapshot, and is rolled back', async () => {
-    await nextSnapshot(cluster.node(2));
+    await nextSnapshot(2);
     await restart(2, earlier);
     await expectProgress();
   });
@@ -111,8 +122,3 @@ describe.each(options.from === undefined ? EARLIER_BUILDS : [options.from])('fro
     await samsa(['cluster']);
   });
 });
-
-async function nextSnapshot(node: ClusterNode): Promise<void> {
-  const { length } = node.log;
-  await until(`a snapshot of ${node.name}`, () => node.log.includes('wrote a snapshot of the metadata', length));
-}
