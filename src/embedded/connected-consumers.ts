@@ -14,6 +14,7 @@ import { CONSUMER_GROUP_HEARTBEAT } from '../../protocol/schema/68-consumer-grou
 import { SHARE_GROUP_HEARTBEAT } from '../../protocol/schema/76-share-group-heartbeat.ts';
 import { SHARE_FETCH } from '../../protocol/schema/78-share-fetch.ts';
 import { STREAMS_GROUP_HEARTBEAT } from '../../protocol/schema/88-streams-group-heartbeat.ts';
+import type { Decoded } from '../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { InterceptedRequest } from '../broker/dispatch/dispatcher.ts';
 import type { BrokerContext } from '../broker/handlers/context.ts';
@@ -129,6 +130,8 @@ export class ConnectedConsumers {
   readonly #groups = new Map<string, Members>();
   /** The IDs of the kafkajs members that the last reset has evicted. */
   readonly #evictedIds = new Set<string>();
+  /** The IDs that kafkajs members have received with MEMBER_ID_REQUIRED, and have yet to join with. */
+  readonly #offeredIds = new Set<string>();
   #reset: RunningReset | undefined;
   #resets = 0;
   #changed = Promise.withResolvers<void>();
@@ -334,10 +337,19 @@ export class ConnectedConsumers {
    * kafkajs backs off for 300 ms after UNKNOWN_MEMBER_ID. It drops its positions at every join, so it loses nothing by
    * joining as a new member. Other clients need that error to drop theirs. If the group gets another coordinator, kafkajs
    * repeats its join after the reset.
+   *
+   * A join that answers MEMBER_ID_REQUIRED keeps its ID, because kafkajs crashes if it gets that error twice in a row.
    */
   #joinAsNewMember(oldId: string, around: InterceptedRequest['around']): void {
+    if (this.#offeredIds.delete(oldId)) return;
     if (this.#reset !== undefined) this.#evictedIds.add(oldId);
-    if (this.#evictedIds.has(oldId)) around((join, handle) => handle({ ...join, memberId: '' }));
+
+    const memberId = this.#evictedIds.has(oldId) ? '' : oldId;
+    around(async (join, handle) => {
+      const response = (await handle({ ...join, memberId })) as Decoded<(typeof JOIN_GROUP)[1]>;
+      if (response.errorCode === ErrorCode.MEMBER_ID_REQUIRED) this.#offeredIds.add(response.memberId);
+      return response;
+    });
   }
 
   #evictionDeadlineMs({ startedAtMs }: RunningReset): number {
