@@ -593,7 +593,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   ): Promise<void> {
     const given = readOptions('redeliver', options, REDELIVER_OPTIONS);
     return this.#control(`redeliver records to group ${groupId}`, given, async (control) => {
-      const { redeliver } = await import('./faults/scenarios.ts');
+      const { redeliver } = await import('./faults/group-controls.ts');
       await redeliver(control, this.#parts, groupId, given);
     });
   }
@@ -605,7 +605,7 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   async rebalance(groupId: string, options: ControlOptions = {}): Promise<void> {
     const given = readOptions('rebalance', options, CONTROL_OPTIONS);
     return this.#control(`rebalance group ${groupId}`, given, async (control) => {
-      const { rebalance } = await import('./faults/rebalance.ts');
+      const { rebalance } = await import('./faults/group-controls.ts');
       await this.#rebalances.run(groupId, () => rebalance(control, groupId));
     });
   }
@@ -617,14 +617,14 @@ export abstract class EmbeddedTarget implements AsyncDisposable {
   async expireMembers(groupId: string, options: ControlOptions = {}): Promise<void> {
     const given = readOptions('expireMembers', options, CONTROL_OPTIONS);
     return this.#control(`expire the members of group ${groupId}`, given, async (control) => {
-      const { expireMembers } = await import('./faults/scenarios.ts');
+      const { expireMembers } = await import('./faults/group-controls.ts');
       await expireMembers(control, this.#parts, groupId);
     });
   }
 
   /** Fences a transactional producer, as a second instance would. Resolves once its open transaction is aborted. */
   async fenceProducer(transactionalId: string): Promise<void> {
-    const { fenceProducer } = await import('./faults/scenarios.ts');
+    const { fenceProducer } = await import('./faults/group-controls.ts');
     return this.#inRealTime((cluster) => fenceProducer(cluster, transactionalId));
   }
 

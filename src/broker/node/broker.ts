@@ -168,14 +168,14 @@ export class Broker extends RunningNode {
   }
 
   async metrics(): Promise<MetricFamily[]> {
-    const { brokerMetrics } = await import('../metrics/broker-metrics.ts');
+    const { brokerMetrics } = await import('../metrics/scrapes.ts');
     const { parts, apis, diagnostics } = this.#opened;
     const node = this.observed();
     return brokerMetrics({ ...node, ...parts, diagnostics, logins: [...node.logins, ...apis.logins] });
   }
 
   async clusterMetrics(): Promise<MetricFamily[]> {
-    const { wholeClusterMetrics } = await import('../metrics/whole-cluster-metrics.ts');
+    const { wholeClusterMetrics } = await import('../metrics/scrapes.ts');
     return wholeClusterMetrics(this.#opened.parts);
   }
 

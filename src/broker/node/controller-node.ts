@@ -22,7 +22,7 @@ export class ControllerNode extends RunningNode {
   }
 
   async metrics(): Promise<MetricFamily[]> {
-    const { nodeMetrics } = await import('../metrics/broker-metrics.ts');
+    const { nodeMetrics } = await import('../metrics/scrapes.ts');
     return nodeMetrics(this.observed());
   }
 

@@ -101,7 +101,7 @@ export function brokerContext({ channel, ...parts }: BrokerParts, apis: Dispatch
     image: () => parts.metadata.image(),
     producerConnections: new ProducerConnections(),
     clientTopics: new ClientTopics(channel, parts.clock, parts.loggers.named('samsa.broker')),
-    metricShare: async () => (await import('../metrics/metric-share.ts')).metricShare(parts),
+    metricShare: async () => (await import('../metrics/scrapes.ts')).metricShare(parts),
     forward: (api, request, context) => channel.forward(api, request, context, context.discardSignal()),
   };
 }
