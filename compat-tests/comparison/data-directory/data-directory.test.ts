@@ -8,7 +8,8 @@
  * kill, and `kafka-dump-log` must find no error.
  *
  * Ignored: `kafka-dump-log` calls every segment non-consecutive that is compacted or does not begin at 0. Apache Kafka
- * can miss a timestamp behind a segment that compaction has emptied (`kafkasOwn`).
+ * can miss a timestamp behind a segment that compaction has emptied (`kafkasOwn`). Samsa appends to the coordinators'
+ * topics when it takes over (`afterTakeover`).
  */
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'vitest';
@@ -18,7 +19,7 @@ import { compare, type KnownDifference, settle } from './compare.ts';
 import { thereAndBack } from './kafka-on-samsa.ts';
 import { variant, variants } from './kafka-variants.ts';
 import { runningGroups } from './running-groups.ts';
-import { goldenDirectory, kafkasOwn } from './samsa-on-kafka.ts';
+import { afterTakeover, goldenDirectory, kafkasOwn } from './samsa-on-kafka.ts';
 import { staleJournal } from './stale-journal.ts';
 import { streamsGroupsThereAndBack } from './streams-groups.ts';
 import { unfinished } from './unfinished.ts';
@@ -40,7 +41,7 @@ for (const end of ends) {
   test(`Kafka opens Samsa's directory after ${end}, then Samsa reopens it: clients see the same data`, async () => {
     const { samsa, kafka, back } = await thereAndBack(home, seed, end);
     assertSame(compare(samsa, kafka), kafkasOwn);
-    assertSame(compare(kafka, back), kafkasOwn);
+    assertSame(compare(kafka, back), afterTakeover);
   });
 }
 
@@ -62,7 +63,7 @@ fullTest('streams groups migrate from Kafka to Samsa and back, byte for byte', (
 
 for (const [name, how] of Object.entries(variants)) {
   fullTest(`Samsa opens a Kafka directory ${name}: clients see the same data`, async () => {
-    assertSame(await variant(home, how, seed), kafkasOwn);
+    assertSame(await variant(home, how, seed), afterTakeover);
   });
 }
 

@@ -21,6 +21,16 @@ export const kafkasOwn = [
   },
 ];
 
+/** What differs, in addition, once Samsa has taken over from Apache Kafka. The groups' positions are still compared. */
+export const afterTakeover = [
+  ...kafkasOwn,
+  {
+    path: /^topics\/(__consumer_offsets|__share_group_state)\/partitions\/\d+\/(?!earliest$)/,
+    mayBeAbsent: true,
+    reason: 'Samsa checks each position after an election that may have lost records, and stores it again (ADR 0345)',
+  },
+];
+
 /** Disables retention and compaction while a directory is inspected. */
 export const still = ['log.retention.ms=-1', 'log.cleaner.enable=false'];
 
