@@ -1,9 +1,9 @@
-import type { ApplicationFinding } from '../../protocol/samsa/diagnostics.ts';
+import type { FindingCode } from '../../protocol/samsa/finding-codes.ts';
 
 /** Whether a group has no lag only because it reads the wrong topic, or has skipped all its records. */
 export function receivesNothing(
   { lag, outPerSecond }: Readonly<Record<'lag' | 'outPerSecond', number | null>>,
-  findings: readonly Pick<ApplicationFinding, 'code' | 'partition'>[],
+  findings: readonly { readonly code: FindingCode; readonly partition: number | null }[],
 ): boolean {
   if (lag !== 0 || (outPerSecond ?? 0) > 0) return false;
   return findings.some(({ code, partition }) =>
